@@ -110,7 +110,7 @@ static void on_forward(void *arg, int32_t leader_id, int64_t sequence, struct sl
 static void on_adopt(void *arg, int fd)
 {
     const struct node *n = arg;
-    server_adopt(n->server, fd, NULL);
+    server_adopt(n->server, fd, nullptr);
 }
 
 static void on_adopt_secure(void *arg, int fd, struct tls_conn *tls)
@@ -219,12 +219,12 @@ static void load_run(void *arg)
 static struct image *image_known(struct node *n)
 {
     struct image *img = wiring_image(n->wiring);
-    if (img == NULL)
+    if (img == nullptr)
         img = quorum_image(n->quorum);
-    if (img == NULL || !n->config.is_broker || wiring_is_complete(n->wiring, img))
+    if (img == nullptr || !n->config.is_broker || wiring_is_complete(n->wiring, img))
         return img;
     image_unref(img);
-    return NULL;
+    return nullptr;
 }
 
 /* *since_ms is the time since which some broker serves, or 0. */
@@ -232,7 +232,7 @@ static enum cluster_start start_judge(struct node *n, const struct image *img, i
 {
     struct quorum_status status;
     if (!n->config.is_broker)
-        return img != NULL ? CLUSTER_STARTED : CLUSTER_NOBODY_SERVES;
+        return img != nullptr ? CLUSTER_STARTED : CLUSTER_NOBODY_SERVES;
     quorum_status(n->quorum, &status);
     enum cluster_start start =
         gathering_judge(img, gathering_awaited(&n->config, status.voters_count));
@@ -271,7 +271,7 @@ static void accept_when_useful(struct node *n)
     while (!stop_is_wanted()) {
         struct image *img = image_known(n);
         enum cluster_start cluster = start_judge(n, img, &since_ms);
-        bool knows = img != NULL;
+        bool knows = img != nullptr;
         bool serves = knows && (!n->config.is_broker || !atomic_load(&n->self.fenced));
         image_unref(img);
         atomic_store(&n->self.cluster_start, cluster);
@@ -287,7 +287,7 @@ static void accept_when_useful(struct node *n)
         if (serves && cluster == CLUSTER_STARTED)
             break;
         if (service_start_news(&start, clock_monotonic_ms(), replicas_logs_left(n->replicas),
-                               atomic_load(&n->open_replicas) == NULL, news, sizeof(news)))
+                               atomic_load(&n->open_replicas) == nullptr, news, sizeof(news)))
             service_tell(news);
         service_watch(&n->watch, &n->net, clock_monotonic_ms());
         usleep(UNFENCED_POLL_US);
@@ -316,13 +316,13 @@ static int tls_start(struct node *n)
         return rc;
     config_warn_if_open(&n->config);
     const char *missed = relay_missed(&n->config);
-    if (missed != NULL)
+    if (missed != nullptr)
         LOG_WARN("every machine that reaches the CONTROLLER port can pose as a node",
                  "listener=%s change=%s manual=docs/security.md", n->config.controller.name,
                  missed);
     int protocol = config_inter_broker(&n->config)->security_protocol;
     bool secure = protocol == SECURITY_SSL || protocol == SECURITY_SASL_SSL;
-    return secure ? tls_new(&n->config, NULL, &n->tls) : 0;
+    return secure ? tls_new(&n->config, nullptr, &n->tls) : 0;
 }
 
 static int data_start(struct node *n)
@@ -333,7 +333,7 @@ static int data_start(struct node *n)
                                       .status_changed = on_status_changed,
                                       .forward = on_forward,
                                       .adopt = on_adopt,
-                                      .encrypt = n->relay != NULL ? on_encrypt : NULL};
+                                      .encrypt = n->relay != nullptr ? on_encrypt : nullptr};
     struct replicas_callbacks replicas = {.arg = n,
                                           .propose_isr = on_propose,
                                           .follower_flushed = on_flushed,
@@ -344,7 +344,7 @@ static int data_start(struct node *n)
 
 static struct peers *peers_make(struct node *n)
 {
-    bool authorized = config_text(&n->config, CONFIG_AUTHORIZER) != NULL;
+    bool authorized = config_text(&n->config, CONFIG_AUTHORIZER) != nullptr;
     struct socket_buffers buffers = {n->buffers.send_bytes,
                                      socket_buffer_of(&n->config, CONFIG_REPLICA_RECEIVE_BYTES)};
     return peers_start(&(struct peers_parts){.net = &n->net,
@@ -411,7 +411,7 @@ static void link_begin(struct node *n)
         *a = n->config.listeners[i];
         a->port = listener_port(server_listener(n->server, i));
         const struct listener_address *advertised = listener_advertised(&n->config, a->name);
-        if (advertised != NULL) {
+        if (advertised != nullptr) {
             memcpy(a->host, advertised->host, sizeof(a->host));
             a->port = advertised->port;
         }
@@ -421,7 +421,7 @@ static void link_begin(struct node *n)
 
 static void server_open(struct node *n)
 {
-    bool authorized = config_text(&n->config, CONFIG_AUTHORIZER) != NULL;
+    bool authorized = config_text(&n->config, CONFIG_AUTHORIZER) != nullptr;
     server_begin(n->server, &(struct server_parts){.config = &n->config,
                                                    .self = &n->self,
                                                    .net = &n->net,
@@ -432,7 +432,7 @@ static void server_open(struct node *n)
                                                    .barrier = &n->barrier,
                                                    .quotas = n->quotas,
                                                    .memory = n->memory,
-                                                   .access = authorized ? &n->access : NULL,
+                                                   .access = authorized ? &n->access : nullptr,
                                                    .node = n,
                                                    .answered = on_answered,
                                                    .handle = HANDLER_FUNCTIONS,
@@ -479,7 +479,7 @@ static void parts_are_up(struct node *n)
     mutex_lock(&n->telling);
     atomic_store(&n->up, true);
     struct image *img = quorum_image(n->quorum);
-    if (img != NULL)
+    if (img != nullptr)
         parts_tell(n, img);
     mutex_unlock(&n->telling);
     image_unref(img);
@@ -507,7 +507,7 @@ int node_start(struct node *n)
                                          socket_buffer_of(&n->config, CONFIG_SOCKET_RECEIVE_BYTES)};
     int rc = tls_start(n);
     if (rc == 0)
-        rc = net_start(&n->net, 1 + node_network_threads(&n->config, NULL));
+        rc = net_start(&n->net, 1 + node_network_threads(&n->config, nullptr));
     if (rc == 0)
         rc = server_bind(&n->config, n->buffers, &n->server);
     if (rc == 0)
@@ -538,8 +538,8 @@ int node_start(struct node *n)
     node_data_warn_overruled(n);
     const struct listener *first = server_listener(n->server, 0);
     LOG_INFO("started", "node_id=%d listener=%s port=%d", n->self.id,
-             first != NULL ? listener_name(first) : n->config.controller.name,
-             first != NULL ? listener_port(first) : n->config.controller.port);
+             first != nullptr ? listener_name(first) : n->config.controller.name,
+             first != nullptr ? listener_port(first) : n->config.controller.port);
     return 0;
 }
 
@@ -596,7 +596,7 @@ void node_stop(struct node *n)
 {
     LOG_INFO("stopping, handing leaderships over", "node_id=%d", n->self.id);
     replicas_cancel_load(n->replicas);
-    pthread_join(n->loader, NULL);
+    pthread_join(n->loader, nullptr);
     subsystems_stop(&n->subsystems, STOP_DRAIN);
     /* A follower whose broker died leaves the ISR after one session timeout, so twice that time is
      * enough to wait for it. */

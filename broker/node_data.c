@@ -33,7 +33,7 @@ static void on_disk_full(void *arg)
 {
     struct node *n = arg;
     struct replicas *open = atomic_load(&n->open_replicas);
-    if (open != NULL)
+    if (open != nullptr)
         replicas_disk_full(open, n->quorum_dir);
 }
 
@@ -63,7 +63,7 @@ static struct age on_age(void *arg)
 static int split(const char *list, char **out, int max)
 {
     int count = 0;
-    while (list != NULL && *list != '\0' && count < max) {
+    while (list != nullptr && *list != '\0' && count < max) {
         size_t size = strcspn(list, ",");
         char *item = mem_zalloc(size + 1);
         memcpy(item, list, size);
@@ -126,9 +126,9 @@ static int voters_parse(const char *list, struct quorum_voter *out, int max, int
     int rc = 0;
     for (int i = 0; i < n; i++) {
         char *at = strchr(items[i], '@');
-        char *end = NULL;
+        char *end = nullptr;
         long id = at ? strtol(items[i], &end, 10) : -1;
-        if (at != NULL && (end != at || id < 0 || strrchr(at, ':') == NULL)) {
+        if (at != nullptr && (end != at || id < 0 || strrchr(at, ':') == nullptr)) {
             LOG_ERROR("bad configuration value",
                       "key=controller.quorum.voters value=\"%s\" right=\"id@host:port,…\"", list);
             rc = -EINVAL;
@@ -149,7 +149,7 @@ static int voters_parse(const char *list, struct quorum_voter *out, int max, int
 static bool begins_alone(const struct config *c, const struct quorum_voter *voters, int count)
 {
     struct address a;
-    return count == 1 && config_text(c, CONFIG_QUORUM_VOTERS) == NULL && c->is_controller &&
+    return count == 1 && config_text(c, CONFIG_QUORUM_VOTERS) == nullptr && c->is_controller &&
            address_split(voters[0].address, &a) && a.port == c->controller.port &&
            addresses_is_own(a.host);
 }
@@ -199,7 +199,7 @@ static void warn_overruled(const struct node *n, const struct image *img, enum c
 void node_data_warn_overruled(const struct node *n)
 {
     struct image *img = quorum_image(n->quorum);
-    FOR_EACH (key, cluster_keys, img != NULL ? ARRAY_COUNT(cluster_keys) : 0)
+    FOR_EACH (key, cluster_keys, img != nullptr ? ARRAY_COUNT(cluster_keys) : 0)
         warn_overruled(n, img, *key);
     image_unref(img);
 }
@@ -212,13 +212,14 @@ static int quorum_run(struct node *n, const struct quorum_options *options)
 {
     struct slice text = slice_from_text(config_text(&n->config, CONFIG_CREATE_USERS));
     struct quorum_options all = *options;
-    struct image_user *users = NULL;
+    struct image_user *users = nullptr;
     int32_t count = 0;
     struct arena arena;
     arena_init(&arena, 0);
-    const char *right = slice_is_null(text) ? NULL : first_users_read(text, &arena, &users, &count);
-    int rc = right == NULL ? users_file_read(options->dir, &arena, &users, &count)
-                           : config_refuse(&n->config, CONFIG_CREATE_USERS, right);
+    const char *right =
+        slice_is_null(text) ? nullptr : first_users_read(text, &arena, &users, &count);
+    int rc = right == nullptr ? users_file_read(options->dir, &arena, &users, &count)
+                              : config_refuse(&n->config, CONFIG_CREATE_USERS, right);
     all.users = users;
     all.users_count = count;
     if (rc == 0)
@@ -236,7 +237,7 @@ static int quorum_begin(struct node *n, const struct quorum_callbacks *callbacks
     const struct listener_address *controller = &n->config.controller;
     const char *list = config_text(&n->config, CONFIG_QUORUM_VOTERS);
     int count = 0;
-    if (list == NULL)
+    if (list == nullptr)
         list = config_text(&n->config, CONFIG_QUORUM_BOOTSTRAP);
     snprintf(address, sizeof(address), "%s:%d", controller->host, controller->port);
     int rc = config_quorum_dir(&n->config, dir, sizeof(dir));
@@ -305,7 +306,7 @@ int node_restore(struct node *n, const char *file)
     int rc = quorum_begin(n, &(struct quorum_callbacks){.arg = n}, quorum_take_over);
     self_deinit(&n->self);
     free(n->quorum_dir);
-    n->quorum_dir = NULL;
+    n->quorum_dir = nullptr;
     return rc;
 }
 
@@ -328,7 +329,7 @@ int node_data_open(struct node *n, const struct quorum_callbacks *quorum,
     int64_t reserve_bytes = config_number(&n->config, CONFIG_LOG_RESERVE);
     const char *metadata = config_text(&n->config, CONFIG_METADATA_DIR);
     int64_t metadata_bytes = MIN(reserve_bytes, METADATA_RESERVE_MAX);
-    bool has_metadata_dir = metadata != NULL && *metadata != '\0';
+    bool has_metadata_dir = metadata != nullptr && *metadata != '\0';
     for (int i = 0; rc == 0 && i < count; i++)
         reserve_before_start(&fs_real, dirs[i], reserve_bytes);
     if (rc == 0 && has_metadata_dir)

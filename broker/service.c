@@ -18,7 +18,7 @@ void service_tell(const char *news)
 {
     const char *path = getenv("NOTIFY_SOCKET");
     struct sockaddr_un to = {.sun_family = AF_UNIX};
-    size_t size = path != NULL ? strlen(path) : 0;
+    size_t size = path != nullptr ? strlen(path) : 0;
     if (size < 2 || size >= sizeof(to.sun_path))
         return;
     memcpy(to.sun_path, path, size);
@@ -53,7 +53,8 @@ bool service_start_news(struct service_start *s, int64_t now_ms, int logs_left, 
 int64_t service_watch_interval_ms(void)
 {
     const char *limit_us = getenv("WATCHDOG_USEC");
-    return limit_us != NULL ? MAX(strtoll(limit_us, NULL, 10), 0) / 1000 / FEEDS_PER_LIMIT : 0;
+    return limit_us != nullptr ? MAX(strtoll(limit_us, nullptr, 10), 0) / 1000 / FEEDS_PER_LIMIT
+                               : 0;
 }
 
 static void answer(void *arg)

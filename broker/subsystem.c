@@ -41,7 +41,7 @@ void subsystems_stop(struct subsystems *all, enum stop_step step)
     all->stopped = step >= STOP_WORK;
     mutex_unlock(&all->lock);
     for (int i = SUBSYSTEMS_COUNT; i-- > 0;)
-        if (all->states[i] != NULL && SUBSYSTEMS[i]->stop[step] != NULL)
+        if (all->states[i] != nullptr && SUBSYSTEMS[i]->stop[step] != nullptr)
             SUBSYSTEMS[i]->stop[step](all->states[i]);
     if (step == STOP_FREE)
         mutex_deinit(&all->lock);
@@ -50,7 +50,7 @@ void subsystems_stop(struct subsystems *all, enum stop_step step)
 bool subsystems_are_awaited(const struct subsystems *all, const struct image *img)
 {
     FOR_EACH_HOOK (i, is_awaited)
-        if (all->states[i] != NULL && SUBSYSTEMS[i]->is_awaited(all->states[i], img))
+        if (all->states[i] != nullptr && SUBSYSTEMS[i]->is_awaited(all->states[i], img))
             return true;
     return false;
 }
@@ -73,7 +73,7 @@ enum error_code subsystems_check_create(const struct services *s, const struct i
 {
     struct image_topic topic = {.name = c->name, .configs_count = c->configs_count};
     topic.configs = topic_config_set_new(c->configs, &topic.configs_count);
-    return topic_check(s, img, NULL, &topic, reason);
+    return topic_check(s, img, nullptr, &topic, reason);
 }
 
 enum error_code subsystems_check_alter(const struct services *s, const struct image *img,

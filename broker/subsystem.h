@@ -122,12 +122,12 @@ struct subsystems {
 /* Runs the next statement for each row `i` that has this hook. */
 #define FOR_EACH_HOOK(i, hook)                                                                     \
     for (int i = 0; i < SUBSYSTEMS_COUNT; i++)                                                     \
-        if (SUBSYSTEMS[i]->hook != NULL)
+        if (SUBSYSTEMS[i]->hook != nullptr)
 
 /* Calls a hook that takes the state, for each subsystem that is on. */
 #define SUBSYSTEMS_CALL(all, hook, ...)                                                            \
     FOR_EACH_HOOK (row_, hook)                                                                     \
-        if ((all)->states[row_] != NULL)                                                           \
+        if ((all)->states[row_] != nullptr)                                                        \
     SUBSYSTEMS[row_]->hook((all)->states[row_], __VA_ARGS__)
 
 int subsystems_start(const struct services *services) MUST_CHECK;

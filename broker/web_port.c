@@ -30,9 +30,9 @@ static void serve(void *arg, struct answer *a)
 {
     thread_assert(&NET);
     const struct port *p = arg;
-    if ((p->scrapes != NULL && scrapes_serve(p->scrapes, a)) || probes_serve(p->probes, a))
+    if ((p->scrapes != nullptr && scrapes_serve(p->scrapes, a)) || probes_serve(p->probes, a))
         return;
-    if (p->console != NULL)
+    if (p->console != nullptr)
         console_serve(p->console, a);
     else
         answer_text(a, HTTP_NOTFOUND, "There is no such page. This port has no console.\n");
@@ -43,13 +43,13 @@ static struct console *console_begin(struct node *n, struct net_thread *thread)
 {
     if (!n->config.is_broker ||
         strcasecmp(config_text(&n->config, CONFIG_HTTP_CONSOLE), "off") == 0)
-        return NULL;
-    bool authorized = config_text(&n->config, CONFIG_AUTHORIZER) != NULL;
+        return nullptr;
+    bool authorized = config_text(&n->config, CONFIG_AUTHORIZER) != nullptr;
     inspector_start(n->inspector);
     return console_start(&(struct console_parts){.config = &n->config,
                                                  .services = &n->services,
                                                  .self = &n->self,
-                                                 .access = authorized ? &n->access : NULL,
+                                                 .access = authorized ? &n->access : nullptr,
                                                  .server = n->server,
                                                  .quorum = n->quorum,
                                                  .quorum_dir = n->quorum_dir,
@@ -70,8 +70,8 @@ static int port_start(struct node *n, const struct listener_address *address, st
     if (!is_main || n->config.metrics.name[0] == '\0')
         p->scrapes = scrapes_new(&n->services, http_thread(p->http));
     p->probes = probes_new(&n->services, n->config.is_broker);
-    p->console = is_main ? console_begin(n, http_thread(p->http)) : NULL;
-    http_start(p->http, p->console != NULL ? BODY_BYTES_MAX : 0, serve, p);
+    p->console = is_main ? console_begin(n, http_thread(p->http)) : nullptr;
+    http_start(p->http, p->console != nullptr ? BODY_BYTES_MAX : 0, serve, p);
     return 0;
 }
 
@@ -98,57 +98,57 @@ int web_port_start(struct node *n, struct web_port **out)
 
 void web_port_disconnect(struct web_port *w, struct slice user)
 {
-    if (w == NULL)
+    if (w == nullptr)
         return;
     mutex_lock(&w->lock);
-    if (w->console != NULL)
+    if (w->console != nullptr)
         console_disconnect(w->console, user);
     mutex_unlock(&w->lock);
 }
 
 void web_port_started(struct web_port *w)
 {
-    if (w == NULL)
+    if (w == nullptr)
         return;
-    if (w->main.http != NULL)
+    if (w->main.http != nullptr)
         probes_started(w->main.probes);
-    if (w->metrics.http != NULL)
+    if (w->metrics.http != nullptr)
         probes_started(w->metrics.probes);
     const struct listener_address *a = w->address;
-    bool v6 = strchr(a->host, ':') != NULL;
-    if (w->main.console != NULL)
+    bool v6 = strchr(a->host, ':') != nullptr;
+    if (w->main.console != nullptr)
         LOG_INFO("serving the console", "url=%s://%s%s%s:%d/", a->name, v6 ? "[" : "",
                  a->host[0] != '\0' ? a->host : "localhost", v6 ? "]" : "", a->port);
 }
 
 static void port_stop(struct port *p)
 {
-    if (p->http != NULL)
+    if (p->http != nullptr)
         http_stop(p->http);
-    if (p->scrapes != NULL)
+    if (p->scrapes != nullptr)
         scrapes_free(p->scrapes);
     console_stop(p->console);
 }
 
 void web_port_stop(struct web_port *w)
 {
-    if (w == NULL)
+    if (w == nullptr)
         return;
-    console_set(w, NULL);
+    console_set(w, nullptr);
     port_stop(&w->metrics);
     port_stop(&w->main);
 }
 
 static void port_free(struct port *p)
 {
-    if (p->http != NULL)
+    if (p->http != nullptr)
         http_free(p->http);
     probes_free(p->probes);
 }
 
 void web_port_free(struct web_port *w)
 {
-    if (w == NULL)
+    if (w == nullptr)
         return;
     port_free(&w->metrics);
     port_free(&w->main);

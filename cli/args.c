@@ -19,15 +19,15 @@ const struct option GLOBAL_OPTIONS[] = {
      "(default: the variable MILLRACE_PROFILE)"},
     {'F', "command-config", "FILE", "read client settings from this file; repeatable"},
     {'X', "command-property", "KEY=VALUE", "a setting of Java or librdkafka clients; repeatable"},
-    {0, "tls", NULL, "use TLS, and trust the system's certificates"},
+    {0, "tls", nullptr, "use TLS, and trust the system's certificates"},
     {0, "ca", "FILE", "use TLS, and trust these certificates (PEM or PKCS12)"},
     {0, "cert", "FILE", "the client certificate"},
     {0, "key", "FILE", "its private key, if that is in a separate file"},
     {0, "user", "NAME",
      "log in as this user; the password comes from the profile's\n"
      "sasl.password, MILLRACE_PASSWORD, or the terminal"},
-    {0, "json", NULL, "print one JSON object per line"},
-    {'h', "help", NULL, "show this help"},
+    {0, "json", nullptr, "print one JSON object per line"},
+    {'h', "help", nullptr, "show this help"},
     {0},
 };
 
@@ -40,35 +40,37 @@ const struct option *command_shared_options(const struct cli_command *c)
 static const struct option *find_in(const struct option *options, char letter, const char *name,
                                     size_t size)
 {
-    for (; options != NULL && options->name != NULL; options++)
-        if (name != NULL ? strlen(options->name) == size && memcmp(options->name, name, size) == 0
-                         : letter != 0 && options->letter == letter)
+    for (; options != nullptr && options->name != nullptr; options++)
+        if (name != nullptr
+                ? strlen(options->name) == size && memcmp(options->name, name, size) == 0
+                : letter != 0 && options->letter == letter)
             return options;
-    return NULL;
+    return nullptr;
 }
 
 /* Returns the only option whose name begins like this. */
 static const struct option *find_shortened(const struct option *options, const char *name,
                                            size_t size)
 {
-    const struct option *found = NULL;
+    const struct option *found = nullptr;
     int count = 0;
-    for (; options != NULL && options->name != NULL; options++)
+    for (; options != nullptr && options->name != nullptr; options++)
         if (size > 0 && strncmp(options->name, name, size) == 0 && !options->must_be_whole &&
             count++ == 0)
             found = options;
-    return count == 1 ? found : NULL;
+    return count == 1 ? found : nullptr;
 }
 
 static const struct option *find(const struct cli_command *command, char letter, const char *name,
                                  size_t size)
 {
     const struct option *found = find_in(command->options, letter, name, size);
-    if (found == NULL)
+    if (found == nullptr)
         found = find_in(command_shared_options(command), letter, name, size);
     /* Scripts for backups may say --link for --link-dest. */
-    return found == NULL && command->kind == ON_NODE ? find_shortened(command->options, name, size)
-                                                     : found;
+    return found == nullptr && command->kind == ON_NODE
+               ? find_shortened(command->options, name, size)
+               : found;
 }
 
 static int unknown(const struct cli_command *command, const char *what, const char *word)
@@ -77,9 +79,9 @@ static int unknown(const struct cli_command *command, const char *what, const ch
     struct slice name = slice_of(word, strcspn(word, "="));
     const char *advice = habit_of_option(command, name);
     return say(STATUS_USAGE, "%s " SLICE_FMT ". %s%sSee millrace %s%s%s --help", what,
-               SLICE_ARG(name), advice != NULL ? advice : "", advice != NULL ? ". " : "",
-               command->noun, command->verb != NULL ? " " : "",
-               command->verb != NULL ? command->verb : "");
+               SLICE_ARG(name), advice != nullptr ? advice : "", advice != nullptr ? ". " : "",
+               command->noun, command->verb != nullptr ? " " : "",
+               command->verb != nullptr ? command->verb : "");
 }
 
 static void keep(struct args *a, const struct option *option, const char *value)
@@ -91,32 +93,32 @@ static void keep(struct args *a, const struct option *option, const char *value)
 /* Reads the option at words[*i], and its value, which may be the next word. */
 static int option_read(struct args *a, char **words, int count, int *i)
 {
-    const char *word = words[*i], *value = NULL;
+    const char *word = words[*i], *value = nullptr;
     if (word[1] == '-') {
         size_t size = strcspn(word + 2, "=");
         const struct option *option = find(a->command, 0, word + 2, size);
-        if (option == NULL)
+        if (option == nullptr)
             return unknown(a->command, "unknown option", word);
-        value = word[2 + size] == '=' ? word + 3 + size : NULL;
+        value = word[2 + size] == '=' ? word + 3 + size : nullptr;
         /* --accept is --accept-loss, unless a name follows. An option or a path is no name. */
         const char *next = *i + 1 < count ? words[*i + 1] : "-";
-        if (option->must_be_whole && value == NULL && (next[0] == '-' || strpbrk(next, "./")))
+        if (option->must_be_whole && value == nullptr && (next[0] == '-' || strpbrk(next, "./")))
             option = find_shortened(a->command->options, word + 2, size) ?: option;
-        if (option->value == NULL && value != NULL)
+        if (option->value == nullptr && value != nullptr)
             return say(STATUS_USAGE, "--%s takes no value", option->name);
-        if (option->value != NULL && value == NULL && *i + 1 == count)
+        if (option->value != nullptr && value == nullptr && *i + 1 == count)
             return say(STATUS_USAGE, "--%s needs a value: %s", option->name, option->value);
-        if (option->value != NULL && value == NULL)
+        if (option->value != nullptr && value == nullptr)
             value = words[++*i];
-        keep(a, option, value != NULL ? value : "");
+        keep(a, option, value != nullptr ? value : "");
         return STATUS_DONE;
     }
     for (const char *at = word + 1; *at != '\0'; at++) {
-        const struct option *option = find(a->command, *at, NULL, 0);
-        if (option == NULL) /* a byte above 127 is only a part of a letter */
+        const struct option *option = find(a->command, *at, nullptr, 0);
+        if (option == nullptr) /* a byte above 127 is only a part of a letter */
             return unknown(a->command, "unknown option",
                            (unsigned char)*at < 128 ? (char[]){'-', *at, '\0'} : word);
-        if (option->value == NULL) {
+        if (option->value == nullptr) {
             keep(a, option, "");
             continue;
         }
@@ -136,7 +138,7 @@ static bool is_option(const struct cli_command *command, const char *word)
         return false;
     if (word[1] == '-')
         return strcspn(word, " \n") >= strcspn(word, "=");
-    return command->kind != ON_NODE || command->verb == NULL || strcmp(word, "-h") == 0;
+    return command->kind != ON_NODE || command->verb == nullptr || strcmp(word, "-h") == 0;
 }
 
 int args_parse(struct args *a, const struct cli_command *command, char **words, int count)
@@ -152,15 +154,15 @@ int args_parse(struct args *a, const struct cli_command *command, char **words, 
         else
             vec_push(&a->words, words[i]);
     }
-    if (status != STATUS_DONE || arg(a, "help") != NULL)
+    if (status != STATUS_DONE || arg(a, "help") != nullptr)
         return status;
     int given = (int)a->words.count;
     if (given > command->words_max)
         return unknown(command, "unexpected argument", a->words.items[command->words_max]);
     if (given < command->words_min)
         return say(STATUS_USAGE, "an argument is missing. Usage: millrace %s%s%s %s", command->noun,
-                   command->verb != NULL ? " " : "", command->verb != NULL ? command->verb : "",
-                   command->words);
+                   command->verb != nullptr ? " " : "",
+                   command->verb != nullptr ? command->verb : "", command->words);
     return STATUS_DONE;
 }
 
@@ -172,9 +174,9 @@ void args_deinit(struct args *a)
 
 const char *arg(const struct args *a, const char *name)
 {
-    const char *value = NULL, *next;
+    const char *value = nullptr, *next;
     size_t at = 0;
-    while ((next = arg_next(a, name, &at)) != NULL)
+    while ((next = arg_next(a, name, &at)) != nullptr)
         value = next;
     return value;
 }
@@ -186,13 +188,13 @@ const char *arg_next(const struct args *a, const char *name, size_t *at)
         if (strcmp(it->option->name, name) == 0)
             return it->value;
     }
-    return NULL;
+    return nullptr;
 }
 
 int arg_number(const struct args *a, const char *name, int64_t min, int64_t max, int64_t *out)
 {
     const char *text = arg(a, name);
-    if (text != NULL && !slice_to_number(slice_from_text(text), min, max, out))
+    if (text != nullptr && !slice_to_number(slice_from_text(text), min, max, out))
         return say(STATUS_USAGE, "--%s needs a number from %lld to %lld, not \"%s\"", name,
                    (long long)min, (long long)max, text);
     return STATUS_DONE;
@@ -214,7 +216,7 @@ int args_confirm(const struct args *a, const char *fmt, ...)
     va_start(args, fmt);
     vsnprintf(question, sizeof(question), fmt, args);
     va_end(args);
-    if (arg(a, "yes") != NULL || say_confirmed("%s", question))
+    if (arg(a, "yes") != nullptr || say_confirmed("%s", question))
         return STATUS_DONE;
     return say(STATUS_USAGE, "nothing was changed. Without a terminal, add --yes");
 }

@@ -14,13 +14,13 @@
 
 const struct cli_command *command_find(const char *noun, const char *verb)
 {
-    const struct cli_command *without_verb = NULL;
-    for (const struct cli_command *it = COMMAND_TABLE; it->noun != NULL; it++) {
-        if (it->run == NULL || strcmp(it->noun, noun) != 0)
+    const struct cli_command *without_verb = nullptr;
+    for (const struct cli_command *it = COMMAND_TABLE; it->noun != nullptr; it++) {
+        if (it->run == nullptr || strcmp(it->noun, noun) != 0)
             continue;
-        if (it->verb == NULL)
+        if (it->verb == nullptr)
             without_verb = it;
-        else if (verb != NULL && strcmp(it->verb, verb) == 0)
+        else if (verb != nullptr && strcmp(it->verb, verb) == 0)
             return it;
     }
     return without_verb;
@@ -28,13 +28,13 @@ const struct cli_command *command_find(const char *noun, const char *verb)
 
 const struct cli_command *command_with_file(const struct cli_command *c)
 {
-    if (c->verb == NULL)
-        return NULL;
-    for (const struct cli_command *it = COMMAND_TABLE; it->noun != NULL; it++)
-        if (it != c && it->kind == ON_NODE && it->verb != NULL && strcmp(it->noun, c->noun) == 0 &&
-            strcmp(it->verb, c->verb) == 0)
+    if (c->verb == nullptr)
+        return nullptr;
+    for (const struct cli_command *it = COMMAND_TABLE; it->noun != nullptr; it++)
+        if (it != c && it->kind == ON_NODE && it->verb != nullptr &&
+            strcmp(it->noun, c->noun) == 0 && strcmp(it->verb, c->verb) == 0)
             return it;
-    return NULL;
+    return nullptr;
 }
 
 /* Whether the words begin with a node's file, and not with what the client's form takes. */
@@ -52,7 +52,8 @@ static bool begins_with_file(const struct cli_command *c, int count, char **word
     const char *word = words[at];
     if (word[strspn(word, "0123456789")] == '\0')
         return false;
-    return access(word, F_OK) == 0 || (strpbrk(word, "./") != NULL && strchr(word, ' ') == NULL);
+    return access(word, F_OK) == 0 ||
+           (strpbrk(word, "./") != nullptr && strchr(word, ' ') == nullptr);
 }
 
 /* --- settings --- */
@@ -66,10 +67,10 @@ static const char *const SHORT_FORMS[][2] = {{"bootstrap-server", "bootstrap.ser
 
 static void protocol_choose(struct settings *s, const struct args *a)
 {
-    bool sasl = arg(a, "user") != NULL || settings_want_sasl(s), tls = settings_want_tls(s);
+    bool sasl = arg(a, "user") != nullptr || settings_want_sasl(s), tls = settings_want_tls(s);
     static const char *const FOR_TLS[] = {"tls", "ca", "cert", "key"};
     for (size_t i = 0; i < ARRAY_COUNT(FOR_TLS); i++)
-        tls = tls || arg(a, FOR_TLS[i]) != NULL;
+        tls = tls || arg(a, FOR_TLS[i]) != nullptr;
     if (tls || sasl)
         settings_put(s, "security.protocol",
                      tls && sasl ? "SASL_SSL"
@@ -84,17 +85,17 @@ int settings_gather(struct settings *s, const struct args *a)
     size_t at = 0;
     /* A new profile has only what the command line names, and keeps each ${…} as it is. */
     bool saves = a->command->run == run_profile_create;
-    if (profile == NULL && !saves)
+    if (profile == nullptr && !saves)
         profile = getenv("MILLRACE_PROFILE");
-    if (profile != NULL && *profile != '\0')
+    if (profile != nullptr && *profile != '\0')
         status = settings_read_profile(s, profile);
-    while (status == STATUS_DONE && (value = arg_next(a, "command-config", &at)) != NULL)
+    while (status == STATUS_DONE && (value = arg_next(a, "command-config", &at)) != nullptr)
         status = settings_read(s, value);
     at = 0;
-    while (status == STATUS_DONE && (value = arg_next(a, "command-property", &at)) != NULL)
+    while (status == STATUS_DONE && (value = arg_next(a, "command-property", &at)) != nullptr)
         status = settings_put_pair(s, value);
     for (size_t i = 0; i < ARRAY_COUNT(SHORT_FORMS); i++)
-        if ((value = arg(a, SHORT_FORMS[i][0])) != NULL)
+        if ((value = arg(a, SHORT_FORMS[i][0])) != nullptr)
             settings_put(s, SHORT_FORMS[i][1], value);
     if (status == STATUS_DONE && !saves)
         status = settings_check(s);
@@ -116,7 +117,7 @@ static void options_warn(const struct args *a)
     FOR_EACH (it, a->given.items, a->given.count) {
         const struct option *o = it->option;
         buffer_printf(&given, " %s", o->name);
-        if (strstr(o->help, "repeatable") == NULL && strcmp(it->value, arg(a, o->name)) != 0)
+        if (strstr(o->help, "repeatable") == nullptr && strcmp(it->value, arg(a, o->name)) != 0)
             say(STATUS_DONE, "--%s is given again, so its earlier value has no effect", o->name);
     }
     no_effect_warn(a->command->noun, buffer_slice(&given));
@@ -147,11 +148,11 @@ int cli_command(const struct cli_command *command, int count, char **words)
     if (command->kind == ON_NODE && count > 0 && is_help(words[count - 1]))
         return help_command(command);
     int status = args_parse(&args, command, words, count);
-    if (status == STATUS_DONE && arg(&args, "help") != NULL)
+    if (status == STATUS_DONE && arg(&args, "help") != nullptr)
         return help_command(command);
     if (status == STATUS_DONE)
         options_warn(&args);
-    cluster.json = arg(&args, "json") != NULL;
+    cluster.json = arg(&args, "json") != nullptr;
     if (status == STATUS_DONE && command->kind != ON_NODE)
         status = client_prepare(&cluster, &args);
     if (status == STATUS_DONE)
@@ -168,16 +169,16 @@ int cli_command(const struct cli_command *command, int count, char **words)
 static int no_command(int argc, char **argv)
 {
     bool known = false, on_node = false, asked = is_help(argv[argc - 1]);
-    for (const struct cli_command *it = COMMAND_TABLE; it->noun != NULL; it++)
-        if (it->run != NULL && strcmp(it->noun, argv[1]) == 0) {
+    for (const struct cli_command *it = COMMAND_TABLE; it->noun != nullptr; it++)
+        if (it->run != nullptr && strcmp(it->noun, argv[1]) == 0) {
             known = true;
             on_node = on_node || it->kind == ON_NODE;
         }
     struct slice typed;
     const char *advice = habit_of_command(argv + 1, argc - 1, &typed);
-    if (!known && asked && (advice == NULL || argv[1][0] == '-'))
+    if (!known && asked && (advice == nullptr || argv[1][0] == '-'))
         return help_overview(stdout);
-    if (advice != NULL) /* with the status that the other ways below have */
+    if (advice != nullptr) /* with the status that the other ways below have */
         return say(asked && (on_node || !known) ? STATUS_DONE
                    : known && !on_node          ? STATUS_USAGE
                                                 : STATUS_REFUSED,
@@ -206,17 +207,17 @@ int cli_run(int argc, char **argv)
         argv[3] = json;
     }
     const char *noun = strcmp(argv[1], "--version") == 0 ? "version" : argv[1];
-    const char *verb = argc > 2 ? argv[2] : NULL;
+    const char *verb = argc > 2 ? argv[2] : nullptr;
     const struct cli_command *command = command_find(noun, verb);
-    int skipped = command != NULL && command->verb != NULL ? 3 : 2;
-    if (command == NULL && (verb == NULL || (verb[0] == '-' && !is_help(verb))))
+    int skipped = command != nullptr && command->verb != nullptr ? 3 : 2;
+    if (command == nullptr && (verb == nullptr || (verb[0] == '-' && !is_help(verb))))
         command = command_find(noun, "list"); /* `list` may be left out */
-    if (command == NULL)
+    if (command == nullptr)
         return no_command(argc, argv);
     if (command->run == run_version && !is_help(argv[argc - 1]))
         argc = skipped; /* scripts add options such as --short */
     const struct cli_command *with_file = command_with_file(command);
-    if (with_file != NULL && begins_with_file(command, argc - skipped, argv + skipped))
+    if (with_file != nullptr && begins_with_file(command, argc - skipped, argv + skipped))
         command = with_file;
     return cli_command(command, argc - skipped, argv + skipped);
 }

@@ -15,7 +15,7 @@ static const struct option SERVER[] = {{NODE_SET}, {ANNOUNCE}, {0}};
 static const struct option DEV[] = {
     {NODE_SET},
     {ANNOUNCE},
-    {0, "registry", NULL, "also serve a schema registry, at http://127.0.0.1:8081"},
+    {0, "registry", nullptr, "also serve a schema registry, at http://127.0.0.1:8081"},
     {0}};
 static const struct option BACKUP[] = {
     {0, "link-dest", "EARLIER_BACKUP", "hard-link the segments that this backup has already"}, {0}};
@@ -30,15 +30,15 @@ static const struct option BACKUP[] = {
     0, "accept", "NAME,NAME", "give up what a refusal has named; repeatable", .must_be_whole = true
 static const struct option BACKUP_CREATE[] = {
     {KEEP},
-    {0, "full", NULL, "copy everything, also what the last backup has"},
+    {0, "full", nullptr, "copy everything, also what the last backup has"},
     {STORE_CONFIG},
     {0}};
 static const struct option BACKUP_LIST[] = {
-    {0, "json", NULL, "print one JSON object per line"}, {STORE_CONFIG}, {0}};
+    {0, "json", nullptr, "print one JSON object per line"}, {STORE_CONFIG}, {0}};
 static const struct option BACKUP_PRUNE[] = {
     {KEEP},
     {0, "delete", "TIME", "delete the backup that `backup list` shows with this time"},
-    {0, "dry-run", NULL, "only say what would be deleted"},
+    {0, "dry-run", nullptr, "only say what would be deleted"},
     {OF_CLUSTER},
     {STORE_CONFIG},
     {0}};
@@ -47,85 +47,87 @@ static const struct option BACKUP_VERIFY[] = {
 static const struct option TOPIC_RESTORE[] = {
     {0, "as", "NAME", "give it another name"},
     {AT_TIME},
-    {0, "dry-run", NULL, "only read and check its records"},
+    {0, "dry-run", nullptr, "only read and check its records"},
     {'r', "replicas", "COUNT", "default: as many as it had"},
     {'c', "config", "KEY=VALUE", "replace one of its settings; repeatable"},
     {ACCEPT_LOSS},
     {OF_CLUSTER},
     {STORE_CONFIG},
     {OWNER},
-    {0, "skip-damaged", NULL, "the same as --accept damaged"},
-    {0, "uncut", NULL, "the same as --accept open-transactions"},
+    {0, "skip-damaged", nullptr, "the same as --accept damaged"},
+    {0, "uncut", nullptr, "the same as --accept open-transactions"},
     {0}};
 static const struct option RESTORE[] = {
     {AT_TIME},
-    {0, "dry-run", NULL, "read everything, and only say what would come back"},
+    {0, "dry-run", nullptr, "read everything, and only say what would come back"},
     {0, "brokers", "ID,ID", "all brokers of the new cluster, if it has other ones",
      .must_be_whole = true},
     {0, "nodes", "ID,ID", "restore on these nodes; the first gets the metadata"},
     {0, "keep-records", "TOPIC,TOPIC", "give these topics retention.ms=-1", .must_be_whole = true},
     {ACCEPT_LOSS},
-    {0, "read-only", NULL, "rehearse: the cluster never writes to the store of tiered topics"},
+    {0, "read-only", nullptr, "rehearse: the cluster never writes to the store of tiered topics"},
     {OF_CLUSTER},
     {STORE_CONFIG},
     {OWNER},
     {0, "first", "BACKUP", "the node's backup that began first; the same on all nodes"},
     {0, "with", "BACKUP", "the backup of another node; repeatable"},
-    {0, "skip-damaged", NULL, "the same as --accept damaged"},
-    {0, "accept-loss", NULL, "the same as --accept newer-records"},
-    {0, "store-lost", NULL, "the same as --accept lost-store"},
-    {0, "take-store", NULL, "the same as --accept running-cluster"},
-    {0, "uncut", NULL, "the same as --accept open-transactions"},
-    {0, "uncut-compacted", NULL, "the same as --accept compacted-transactions"},
+    {0, "skip-damaged", nullptr, "the same as --accept damaged"},
+    {0, "accept-loss", nullptr, "the same as --accept newer-records"},
+    {0, "store-lost", nullptr, "the same as --accept lost-store"},
+    {0, "take-store", nullptr, "the same as --accept running-cluster"},
+    {0, "uncut", nullptr, "the same as --accept open-transactions"},
+    {0, "uncut-compacted", nullptr, "the same as --accept compacted-transactions"},
     {0}};
 static const struct option TIER_VERIFY[] = {
-    {0, "read", NULL, "also download each object, and check its checksums"}, {0}};
+    {0, "read", nullptr, "also download each object, and check its checksums"}, {0}};
 /* With a node's file these commands have --json of their own. A client's forms skip it. */
-static const struct option JSON[] = {{0, "json", NULL, "print one JSON object per line"}, {0}};
-static const struct option DRAIN[] = {{0, "json", NULL, "print one JSON object per line"},
-                                      {0, "cancel", NULL, "stop draining, and allow the id again"},
-                                      {0}};
-static const struct option RESTART_CHECK[] = {{0, "json", NULL, "print one JSON object per line"},
-                                              {0, "wait", NULL, "wait until the node may stop"},
-                                              {0}};
+static const struct option JSON[] = {{0, "json", nullptr, "print one JSON object per line"}, {0}};
+static const struct option DRAIN[] = {
+    {0, "json", nullptr, "print one JSON object per line"},
+    {0, "cancel", nullptr, "stop draining, and allow the id again"},
+    {0}};
+static const struct option RESTART_CHECK[] = {
+    {0, "json", nullptr, "print one JSON object per line"},
+    {0, "wait", nullptr, "wait until the node may stop"},
+    {0}};
 
 /* --- options of a client's commands --- */
 
 static const struct option TOPIC_LIST[] = {
-    {'i', "internal", NULL, "include internal topics"},
-    {0, "deleted", NULL, "list deleted topics, and until when they can come back"},
-    {'n', "names", NULL, "print only the names"},
+    {'i', "internal", nullptr, "include internal topics"},
+    {0, "deleted", nullptr, "list deleted topics, and until when they can come back"},
+    {'n', "names", nullptr, "print only the names"},
     {0}};
 static const struct option DOCTOR[] = {
     {0, "bundle", "FILE", "write a new file for a bug report, without secrets or records"}, {0}};
-static const struct option GROUP_LIST[] = {{'n', "names", NULL, "print only the names"}, {0}};
+static const struct option GROUP_LIST[] = {{'n', "names", nullptr, "print only the names"}, {0}};
 static const struct option TOPIC_CREATE[] = {
     {'p', "partitions", "COUNT", "default: the cluster's num.partitions"},
     {'r', "replicas", "COUNT", "default: the cluster's default.replication.factor"},
     {'c', "config", "KEY=VALUE", "a setting of the topic; repeatable"},
-    {0, "if-not-exists", NULL, "do not fail if the topic exists"},
-    {0, "dry-run", NULL, "only check the request"},
+    {0, "if-not-exists", nullptr, "do not fail if the topic exists"},
+    {0, "dry-run", nullptr, "only check the request"},
     {0}};
-static const struct option DRY_RUN[] = {{0, "dry-run", NULL, "only check the request"}, {0}};
-static const struct option YES[] = {{'y', "yes", NULL, "do not ask for confirmation"}, {0}};
+static const struct option DRY_RUN[] = {{0, "dry-run", nullptr, "only check the request"}, {0}};
+static const struct option YES[] = {{'y', "yes", nullptr, "do not ask for confirmation"}, {0}};
 static const struct option TOPIC_UNDELETE[] = {
     {0, "as", "NEW", "give it another name"},
-    {0, "replace", NULL, "delete the topic that has the name now"},
+    {0, "replace", nullptr, "delete the topic that has the name now"},
     {0, "id", "ID", "which one, if several have this name (default: the last)"},
     {0, "accept", "readers", "the ACLs of its name may let more users read it than before"},
-    {0, "dry-run", NULL, "only check whether it can come back"},
+    {0, "dry-run", nullptr, "only check whether it can come back"},
     {0}};
 static const struct option TOPIC_PURGE[] = {
     {0, "id", "ID", "only this one (default: all deleted topics of this name)"},
-    {'y', "yes", NULL, "do not ask for confirmation"},
+    {'y', "yes", nullptr, "do not ask for confirmation"},
     {0}};
 static const struct option TOPIC_EMPTY[] = {
     {0, "before", "WHERE", "only records before OFFSET, -COUNT (before the end) or @TIME"},
     {'p', "partition", "NUMBER", "only this partition"},
-    {0, "dry-run", NULL, "only count the records, by their offsets"},
-    {'y', "yes", NULL, "do not ask for confirmation"},
+    {0, "dry-run", nullptr, "only count the records, by their offsets"},
+    {'y', "yes", nullptr, "do not ask for confirmation"},
     {0}};
-static const struct option CONFIG_GET[] = {{'a', "all", NULL, "include default values"}, {0}};
+static const struct option CONFIG_GET[] = {{'a', "all", nullptr, "include default values"}, {0}};
 
 static const struct option GROUP_RESET[] = {
     {0, "to", "WHERE",
@@ -133,8 +135,8 @@ static const struct option GROUP_RESET[] = {
      "as in @2026-02-14T10:30 or @-1h"},
     {0, "shift", "COUNT", "move forward by COUNT records, or back: --shift -10"},
     {'t', "topic", "TOPIC[:0,1]", "only these partitions; repeatable"},
-    {0, "dry-run", NULL, "only show the new offsets"},
-    {'y', "yes", NULL, "do not ask for confirmation"},
+    {0, "dry-run", nullptr, "only show the new offsets"},
+    {'y', "yes", nullptr, "do not ask for confirmation"},
     {0}};
 
 static const struct option QUEUE_REDRIVE[] = {
@@ -145,16 +147,16 @@ static const struct option QUEUE_REDRIVE[] = {
     {0, "copies", "HOW",
      "also: if a record is deleted, produce its letter's copy,\n"
      "which every group reads; only: do nothing else"},
-    {0, "dry-run", NULL, "only count the records"},
-    {'y', "yes", NULL, "do not ask for confirmation"},
+    {0, "dry-run", nullptr, "only count the records"},
+    {'y', "yes", nullptr, "do not ask for confirmation"},
     {0}};
 
 #define REGISTRY 0, "registry", "URL", "default: schema.registry.url, or the cluster's own registry"
-#define DECODE   0, "decode", NULL, "print Avro, Protobuf and JSON Schema records as JSON"
+#define DECODE   0, "decode", nullptr, "print Avro, Protobuf and JSON Schema records as JSON"
 static const struct option SCHEMA_LIST[] = {
-    {'a', "all", NULL, "list all versions"},
-    {0, "deleted", NULL, "list all versions, also those that are softly deleted"},
-    {'n', "names", NULL, "print only the subjects"},
+    {'a', "all", nullptr, "list all versions"},
+    {0, "deleted", nullptr, "list all versions, also those that are softly deleted"},
+    {'n', "names", nullptr, "print only the subjects"},
     {REGISTRY},
     {0}};
 static const struct option SCHEMA_GET[] = {{0, "version", "NUMBER", "default: the latest"},
@@ -168,18 +170,18 @@ static const struct option SCHEMA_CHECK[] = {
     {'r', "reference", "NAME=SUBJECT",
      "a type, import or $ref that another subject has;\n"
      "its latest version, or SUBJECT:VERSION; repeatable"},
-    {0, "normalize", NULL, "let the registry normalize the schema"},
+    {0, "normalize", nullptr, "let the registry normalize the schema"},
     {REGISTRY},
     {0}};
 static const struct option SCHEMA_DELETE[] = {
     {0, "version", "NUMBER", "only this one, or latest"},
-    {0, "permanent", NULL, "remove the schema too, so that its records cannot be read"},
-    {'y', "yes", NULL, "do not ask for confirmation"},
+    {0, "permanent", nullptr, "remove the schema too, so that its records cannot be read"},
+    {'y', "yes", nullptr, "do not ask for confirmation"},
     {REGISTRY},
     {0}};
 static const struct option SCHEMA_IMPORT[] = {
     {0, "source-config", "FILE", "the login and the certificates for URL"},
-    {0, "dry-run", NULL, "only show what would be done"},
+    {0, "dry-run", nullptr, "only show what would be done"},
     {REGISTRY},
     {0}};
 
@@ -188,8 +190,8 @@ static const struct option PRODUCE[] = {
     {'k', "with-key", "KEY", "the key for records that have none"},
     {'H', "header", "NAME=VALUE", "add this header to each record; repeatable"},
     {'D', "delimiter", "TEXT", "the text between records (default: \\n)"},
-    {'Z', "null", NULL, "send empty keys and values as null"},
-    {'l', "lines", NULL, "send each line of the files, not each file, as a record"},
+    {'Z', "null", nullptr, "send empty keys and values as null"},
+    {'l', "lines", nullptr, "send each line of the files, not each file, as a record"},
     {'p', "partition", "NUMBER", "send to this partition, whatever the key"},
     {'z', "compression", "CODEC", "gzip, snappy, lz4 or zstd"},
     {0, "schema", "SUBJECT", "encode values from JSON, by its last version or SUBJECT:VERSION"},
@@ -204,7 +206,7 @@ static const struct option CONSUME[] = {
      "beginning (the default), end, OFFSET, -COUNT (before the end),\n"
      "@TIME or @TIME:TIME, as in @2026-02-14:1h and @-1h:end;\n"
      "repeatable"},
-    {'e', "exit", NULL, "stop at the end of the partitions"},
+    {'e', "exit", nullptr, "stop at the end of the partitions"},
     {'c', "count", "COUNT", "stop after COUNT records"},
     {0, "timeout", "MS", "stop when no record arrives for this time"},
     {'p', "partition", "0,1,...", "only these partitions"},
@@ -217,13 +219,13 @@ static const struct option CONSUME[] = {
      "%s{hex} {base64} {json}"},
     {DECODE},
     {REGISTRY},
-    {'J', "envelope", NULL, "print kcat's JSON; use --json to keep binary data"},
+    {'J', "envelope", nullptr, "print kcat's JSON; use --json to keep binary data"},
     {'K', "key-delimiter", "TEXT", "print the key and this text before the value"},
     {'D', "delimiter", "TEXT", "print this after each record (default: \\n)"},
-    {'O', "offsets", NULL, "print the offset before each record"},
-    {'Z', "null", NULL, "print NULL for null keys and values"},
-    {'u', "unbuffered", NULL, "write each record at once"},
-    {'q', "quiet", NULL, "no effect; kcat has this option"},
+    {'O', "offsets", nullptr, "print the offset before each record"},
+    {'Z', "null", nullptr, "print NULL for null keys and values"},
+    {'u', "unbuffered", nullptr, "write each record at once"},
+    {'q', "quiet", nullptr, "no effect; kcat has this option"},
     {0}};
 
 static const struct option BENCH[] = {
@@ -240,15 +242,15 @@ static const struct option BENCH[] = {
     {0, "disk", "MB",
      "write at most so much, to all replicas together (default:\n"
      "10000, or half of what a broker's disk has free)"},
-    {0, "dry-run", NULL, "only show what would be done"},
+    {0, "dry-run", nullptr, "only show what would be done"},
     {0}};
 
 static const struct option QUEUE_CONSUME[] = {
     {'x', "exec", "COMMAND",
      "run this for each record, with the value as its input;\n"
      "status 0 accepts, 65 rejects, any other releases"},
-    {0, "release", NULL, "release the printed records, so that they come again"},
-    {0, "reject", NULL, "reject the printed records, so that they become dead letters"},
+    {0, "release", nullptr, "release the printed records, so that they come again"},
+    {0, "reject", nullptr, "reject the printed records, so that they become dead letters"},
     {'c', "count", "COUNT", "stop after COUNT deliveries"},
     {0, "timeout", "MS", "stop when no record arrives for this time"},
     {'f', "format", "FORMAT", "as for millrace consume; %D is the number of the delivery"},
@@ -259,12 +261,12 @@ static const struct option QUEUE_CONSUME[] = {
 /* `acl remove` has all these options. `acl test` skips the first two, and the other commands skip
  * the first. */
 static const struct option ACL[] = {
-    {'y', "yes", NULL, "do not ask for confirmation"},
-    {0, "prefix", NULL, "the names are prefixes"},
+    {'y', "yes", nullptr, "do not ask for confirmation"},
+    {0, "prefix", nullptr, "the names are prefixes"},
     {'t', "topic", "TOPIC", "on this topic, or '*' for all; repeatable"},
     {'g', "group", "GROUP", "on this group; repeatable"},
     {0, "transactional-id", "ID", "on this transactional id; repeatable"},
-    {0, "cluster", NULL, "on the cluster"},
+    {0, "cluster", nullptr, "on the cluster"},
     {0, "host", "ADDRESS", "for clients at this address"},
     {0}};
 
@@ -274,23 +276,23 @@ static const struct option MOVE[] = {
     {'r', "replicas", "COUNT", "change the replication factor to COUNT"},
     {0, "plan", "FILE", "read the moves from a JSON file of kafka-reassign-partitions"},
     {0, "throttle", "BYTES", "copy at most so many bytes per second and broker"},
-    {0, "dry-run", NULL, "only show the moves"},
-    {'y', "yes", NULL, "do not ask for confirmation"},
-    {0, "wait", NULL, "then do what millrace move wait does"},
+    {0, "dry-run", nullptr, "only show the moves"},
+    {'y', "yes", nullptr, "do not ask for confirmation"},
+    {0, "wait", nullptr, "then do what millrace move wait does"},
     {0, "timeout", "MS", "stop waiting after this time, with status 1"},
-    {0, "keep-throttle", NULL, "do not remove the throttle at the end"},
+    {0, "keep-throttle", nullptr, "do not remove the throttle at the end"},
     {0}};
 static const struct option MOVE_CANCEL[] = {
-    {'y', "yes", NULL, "do not ask for confirmation"},
-    {0, "keep-throttle", NULL, "do not remove the throttle"},
+    {'y', "yes", nullptr, "do not ask for confirmation"},
+    {0, "keep-throttle", nullptr, "do not remove the throttle"},
     {0}};
 static const struct option ELECT[] = {
-    {0, "unclean", NULL, "if there is no leader, elect a replica that may lack records"},
-    {'y', "yes", NULL, "do not ask for confirmation"},
+    {0, "unclean", nullptr, "if there is no leader, elect a replica that may lack records"},
+    {'y', "yes", nullptr, "do not ask for confirmation"},
     {0}};
 /* `quota list` skips the first. */
 static const struct option QUOTA[] = {
-    {0, "dry-run", NULL, "only check the request"},
+    {0, "dry-run", nullptr, "only check the request"},
     {0, "for-user", "USER", "the quotas of this user"},
     {0, "client-id", "ID", "the quotas of this client id; can be combined with a user"},
     {0, "ip", "ADDRESS", "the quotas of this address"},
@@ -300,19 +302,19 @@ static const struct option TRANSACTION_LIST[] = {
     {0, "state", "STATE", "only in this state, such as Ongoing; repeatable"}, {0}};
 static const struct option HANGING[] = {
     {0, "older-than", "MS", "only those without a record for this time (default: 900000)"},
-    {0, "abort", NULL, "abort them"},
-    {'y', "yes", NULL, "do not ask for confirmation"},
+    {0, "abort", nullptr, "abort them"},
+    {'y', "yes", nullptr, "do not ask for confirmation"},
     {0}};
 static const struct option STATUS[] = {
-    {0, "full", NULL, "show voters, moves, and why partitions are offline (Millrace)"}, {0}};
+    {0, "full", nullptr, "show voters, moves, and why partitions are offline (Millrace)"}, {0}};
 static const struct option UPGRADE[] = {
     {0, "to", "LEVEL", "raise the level only so far"},
-    {0, "dry-run", NULL, "only show the present and the new level"},
-    {'y', "yes", NULL, "do not ask for confirmation"},
+    {0, "dry-run", nullptr, "only show the present and the new level"},
+    {'y', "yes", nullptr, "do not ask for confirmation"},
     {0}};
 
 static const struct option EVENTS[] = {
-    {'f', "follow", NULL, "keep running, and print new events"},
+    {'f', "follow", nullptr, "keep running, and print new events"},
     {'t', "topic", "TOPIC", "only events of this topic"},
     {'g', "group", "GROUP", "only events of this group"},
     {0, "broker", "BROKER", "only events of the broker with this id"},
@@ -337,37 +339,37 @@ static const struct option MIRROR_CREATE[] = {
     {0, "accept", "NAME,...", "differences that are no problem, as mirror verify names them"},
     {'r', "replicas", "COUNT", "of new topics (default: as at the source)"},
     {0, "rate", "BYTES", "copy at most so many bytes per second and broker"},
-    {0, "keep-longer", NULL, "keep records that the source deletes, by the retention here"},
-    {0, "consistent", NULL, "keep a failover point (the default if the source is Millrace)"},
-    {0, "no-consistent", NULL, "keep no such point"},
+    {0, "keep-longer", nullptr, "keep records that the source deletes, by the retention here"},
+    {0, "consistent", nullptr, "keep a failover point (the default if the source is Millrace)"},
+    {0, "no-consistent", nullptr, "keep no such point"},
     {0}};
 /* `mirror failback` skips the first. */
 static const struct option MIRROR_REVERSE[] = {
     {0, "timeout", "MS", "take writes again after this time (default: 30000)"},
     {0, "accept", "NAME,...", "differences that are no problem, as a refusal names them"},
-    {0, "keep-longer", NULL, "keep records that the other cluster deletes, or has deleted"},
+    {0, "keep-longer", nullptr, "keep records that the other cluster deletes, or has deleted"},
     {0, "source", "HOST:PORT,...", "brokers of the other cluster"},
     {0, "topics", "REGEX,...", "only topics whose whole name matches"},
     {0, "groups", "REGEX,...", "only groups whose whole name matches"},
     {0, "without", "WHAT,...", "leave out groups, queues, settings, acls, quotas, users, schemas"},
-    {0, "consistent", NULL, "keep a failover point, also if the former mirror did not"},
-    {0, "dry-run", NULL, "only say what would be given up"},
-    {'y', "yes", NULL, "do not ask for confirmation"},
+    {0, "consistent", nullptr, "keep a failover point, also if the former mirror did not"},
+    {0, "dry-run", nullptr, "only say what would be given up"},
+    {'y', "yes", nullptr, "do not ask for confirmation"},
     {0}};
 static const struct option MIRROR_FAILOVER[] = {
     {0, "accept", "torn-transactions", "take all that was copied, also parts of transactions"},
-    {0, "consistent", NULL, "go back to a point where no transaction is torn (the default)"},
+    {0, "consistent", nullptr, "go back to a point where no transaction is torn (the default)"},
     {0, "max-age", "MS", "of that point when the source was lost (default: 60000)"},
-    {0, "dry-run", NULL, "only say what would be given up"},
-    {'y', "yes", NULL, "do not ask for confirmation"},
+    {0, "dry-run", nullptr, "only say what would be given up"},
+    {'y', "yes", nullptr, "do not ask for confirmation"},
     {0}};
-static const struct option MIRROR_STATUS[] = {{'p', "partitions", NULL, "show each partition"},
+static const struct option MIRROR_STATUS[] = {{'p', "partitions", nullptr, "show each partition"},
                                               {0}};
 static const struct option MIRROR_RESUME[] = {
     {0, "from", "PARTITION:OFFSET,...", "skip the records of one topic up to these offsets"},
-    {0, "cut", NULL, "follow a restored source, and set aside what it lacks"},
-    {0, "dry-run", NULL, "only say what would be given up"},
-    {'y', "yes", NULL, "do not ask for confirmation"},
+    {0, "cut", nullptr, "follow a restored source, and set aside what it lacks"},
+    {0, "dry-run", nullptr, "only say what would be given up"},
+    {'y', "yes", nullptr, "do not ask for confirmation"},
     {0}};
 static const struct option MIRROR_VERIFY[] = {
     {0, "accept", "NAME,...", "differences that are no problem, as mirror verify names them"},
@@ -377,24 +379,24 @@ static const struct option MIRROR_VERIFY[] = {
 static const struct option MIRROR_PROMOTE[] = {
     {0, "accept", "NAME,...", "differences that are no problem, as mirror verify names them"},
     {0, "timeout", "MS", "undo the promotion after this time (default: 30000)"},
-    {0, "fence", NULL, "make the source refuse records: max.message.bytes=0"},
-    {0, "keep-way-back", NULL, "stop retention and compaction at what the source lacks"},
-    {'y', "yes", NULL, "do not ask for confirmation"},
+    {0, "fence", nullptr, "make the source refuse records: max.message.bytes=0"},
+    {0, "keep-way-back", nullptr, "stop retention and compaction at what the source lacks"},
+    {'y', "yes", nullptr, "do not ask for confirmation"},
     {0}};
 static const struct option MIRROR_USERS[] = {
     {0, "from", "FOLDER", "a copy of Kafka's folder __cluster_metadata-0"},
-    {0, "from-source", NULL, "ask a source that is Millrace, as its super user and over TLS"},
-    {0, "replace", NULL, "also change the passwords of users that exist here"},
+    {0, "from-source", nullptr, "ask a source that is Millrace, as its super user and over TLS"},
+    {0, "replace", nullptr, "also change the passwords of users that exist here"},
     {0}};
 static const struct option MIRROR_BACK[] = {
     {0, "source-config", "FILE", "properties for the source (default: this node's file)"},
-    {'f', "follow", NULL, "keep sending new records, until Ctrl-C"},
-    {0, "dry-run", NULL, "only check, and count what would be sent"},
-    {'y', "yes", NULL, "do not ask for confirmation"},
+    {'f', "follow", nullptr, "keep sending new records, until Ctrl-C"},
+    {0, "dry-run", nullptr, "only check, and count what would be sent"},
+    {'y', "yes", nullptr, "do not ask for confirmation"},
     {0}};
 static const struct option MIRROR_DELETE[] = {
-    {0, "force", NULL, "also if topics are not promoted; they then take no writes"},
-    {'y', "yes", NULL, "do not ask for confirmation"},
+    {0, "force", nullptr, "also if topics are not promoted; they then take no writes"},
+    {'y', "yes", nullptr, "do not ask for confirmation"},
     {0}};
 
 #pragma GCC diagnostic pop
@@ -430,32 +432,32 @@ static const char SERVER_HELP[] =
 
 #define MANY INT16_MAX
 /* A title in `millrace --help`. */
-#define HEADING(text) {"_", NULL, "", 0, 0, NULL, text, NULL, LOCAL}
+#define HEADING(text) {"_", nullptr, "", 0, 0, nullptr, text, nullptr, LOCAL}
 
 /* A second row of the same command, of the kind ON_NODE, is its form with a node's file. */
 const struct cli_command COMMAND_TABLE[] = {
     HEADING("Run a node:"),
-    {"dev", NULL, "", 0, 0, DEV,
+    {"dev", nullptr, "", 0, 0, DEV,
      "Runs one node that needs no configuration.\n"
      "Clients connect to 127.0.0.1:9092. The console is at http://127.0.0.1:9644. The data is in\n"
      "./millrace-data.",
      run_dev, ON_NODE},
-    {"server", NULL, "FILE.properties", 1, 1, SERVER, SERVER_HELP, run_server, ON_NODE},
-    {"config", NULL, "[FILE.properties]", 0, 1, SERVER,
+    {"server", nullptr, "FILE.properties", 1, 1, SERVER, SERVER_HELP, run_server, ON_NODE},
+    {"config", nullptr, "[FILE.properties]", 0, 1, SERVER,
      "Prints every setting that a server would use.\nLines with # show defaults.", run_config,
      ON_NODE},
-    {"secrets", NULL, "FOLDER ID@HOST[,HOST...] ...", 0, MANY, NULL,
+    {"secrets", nullptr, "FOLDER ID@HOST[,HOST...] ...", 0, MANY, nullptr,
      "Creates certificates for nodes, and a first administrator.\n"
      "Run it again on the same folder to add a node or to renew. See docs/security.md.",
      run_secrets, ON_NODE},
 
     HEADING("Work with a cluster (add -b HOST:PORT or --profile NAME); most also work with Kafka:"),
-    {"produce", NULL, "TOPIC [FILE ...]", 1, MANY, PRODUCE,
+    {"produce", nullptr, "TOPIC [FILE ...]", 1, MANY, PRODUCE,
      "Sends lines, files, or the output of consume --json.", run_produce, CONNECTED},
-    {"consume", NULL, "TOPIC ...", 1, MANY, CONSUME, "Prints records.", run_consume, CONNECTED},
+    {"consume", nullptr, "TOPIC ...", 1, MANY, CONSUME, "Prints records.", run_consume, CONNECTED},
     {"topic", "list", "[TEXT]", 0, 1, TOPIC_LIST, "Lists topics, or those with TEXT in the name.",
      run_topic_list, CONNECTED},
-    {"topic", "describe", "TOPIC ...", 1, MANY, NULL,
+    {"topic", "describe", "TOPIC ...", 1, MANY, nullptr,
      "Shows partitions, replicas, offsets and settings.", run_topic_describe, CONNECTED},
     {"topic", "create", "TOPIC ...", 1, MANY, TOPIC_CREATE, "Creates topics.", run_topic_create,
      CONNECTED},
@@ -476,7 +478,7 @@ const struct cli_command COMMAND_TABLE[] = {
      run_topic_purge, CONNECTED},
     {"group", "list", "[TEXT]", 0, 1, GROUP_LIST, "Lists groups, or those with TEXT in the name.",
      run_group_list, CONNECTED},
-    {"group", "describe", "GROUP ...", 1, MANY, NULL, "Shows members, offsets and lag.",
+    {"group", "describe", "GROUP ...", 1, MANY, nullptr, "Shows members, offsets and lag.",
      run_group_describe, CONNECTED},
     {"group", "reset", "GROUP", 1, 1, GROUP_RESET, "Changes committed offsets, after showing them.",
      run_group_reset, CONNECTED},
@@ -503,16 +505,16 @@ const struct cli_command COMMAND_TABLE[] = {
      run_config_change, CONNECTED},
     {"config", "unset", "KIND NAME KEY ...", 3, MANY, DRY_RUN, "Restores default values.",
      run_config_change, CONNECTED},
-    {"user", "list", "", 0, 0, NULL, "Lists the users that have a password.", run_user_list,
+    {"user", "list", "", 0, 0, nullptr, "Lists the users that have a password.", run_user_list,
      CONNECTED},
-    {"user", "create", "NAME", 1, 1, NULL,
+    {"user", "create", "NAME", 1, 1, nullptr,
      "Creates a user.\nIt asks for the password, or reads it from standard input.", run_user_create,
      CONNECTED},
-    {"user", "password", "USER", 1, 1, NULL, "Changes a user's password.", run_user_password,
+    {"user", "password", "USER", 1, 1, nullptr, "Changes a user's password.", run_user_password,
      CONNECTED},
     {"user", "delete", "USER", 1, 1, YES, "Deletes a user's password, and disconnects the user.",
      run_user_delete, CONNECTED},
-    {"user", "disconnect", "USER", 1, 1, NULL,
+    {"user", "disconnect", "USER", 1, 1, nullptr,
      "Closes a user's connections, and ends the user's tokens.\n"
      "It works for users with a certificate or an OAuth token, too.",
      run_user_disconnect, CONNECTED},
@@ -541,7 +543,7 @@ const struct cli_command COMMAND_TABLE[] = {
      "leader. Each further partition starts one broker later in the list. Racks are ignored.\n"
      "Example: millrace move start orders:0 --to 4,5,6 --wait",
      run_move_start, CONNECTED},
-    {"move", "list", "[TOPIC[:0,1] ...]", 0, MANY, NULL, "Lists the partitions that are moving.",
+    {"move", "list", "[TOPIC[:0,1] ...]", 0, MANY, nullptr, "Lists the partitions that are moving.",
      run_move_list, CONNECTED},
     {"move", "wait", "[TOPIC[:0,1] ...]", 0, MANY, MOVE + 7,
      "Waits for moves, and then removes their throttle.", run_move_wait, CONNECTED},
@@ -551,7 +553,7 @@ const struct cli_command COMMAND_TABLE[] = {
      "Makes the preferred replicas leaders, or elects uncleanly.", run_leader_elect, CONNECTED},
     {"transaction", "list", "", 0, 0, TRANSACTION_LIST, "Lists transactional ids and their states.",
      run_transaction_list, CONNECTED},
-    {"transaction", "describe", "ID ...", 1, MANY, NULL,
+    {"transaction", "describe", "ID ...", 1, MANY, nullptr,
      "Shows the state and the partitions of transactions.", run_transaction_describe, CONNECTED},
     {"transaction", "abort", "ID", 1, 1, YES,
      "Aborts an open transaction, and fences its producer.", run_transaction_abort, CONNECTED},
@@ -560,13 +562,13 @@ const struct cli_command COMMAND_TABLE[] = {
      "With ACLs it needs READ on the topics, and DESCRIBE on the cluster and on all transactional\n"
      "ids. --abort needs ALTER on the cluster.",
      run_transaction_hanging, CONNECTED},
-    {"profile", "create", "NAME", 1, 1, NULL,
+    {"profile", "create", "NAME", 1, 1, nullptr,
      "Saves the options for connecting, for --profile NAME.\n"
      "Example: millrace profile create prod -b broker1:9093 --tls --user alice",
      run_profile_create, LOCAL},
-    {"doctor", NULL, "", 0, 0, DOCTOR, "Checks the connection and the cluster for common problems.",
-     run_doctor, LOCAL},
-    {"bench", NULL, "", 0, 0, BENCH,
+    {"doctor", nullptr, "", 0, 0, DOCTOR,
+     "Checks the connection and the cluster for common problems.", run_doctor, LOCAL},
+    {"bench", nullptr, "", 0, 0, BENCH,
      "Measures throughput and latency at rising rates.\n"
      "It writes to a new topic until the cluster no longer keeps up, so other clients will "
      "suffer.\n"
@@ -576,7 +578,7 @@ const struct cli_command COMMAND_TABLE[] = {
     HEADING("Work with queues:"),
     {"queue", "list", "[TEXT]", 0, 1, GROUP_LIST, "Lists share groups, with their waiting records.",
      run_queue_list, CONNECTED},
-    {"queue", "describe", "GROUP ...", 1, MANY, NULL,
+    {"queue", "describe", "GROUP ...", 1, MANY, nullptr,
      "Shows available, held and delayed records, and members.", run_queue_describe, CONNECTED},
     {"queue", "consume", "GROUP TOPIC ...", 2, MANY, QUEUE_CONSUME,
      "Prints and accepts records, or runs a command for each.\n"
@@ -592,10 +594,10 @@ const struct cli_command COMMAND_TABLE[] = {
      "Moves a queue's start, after showing it.\n"
      "All records from there on are delivered anew, and all before it count as finished.",
      run_group_reset, CONNECTED},
-    {"queue", "pause", "GROUP", 1, 1, NULL,
+    {"queue", "pause", "GROUP", 1, 1, nullptr,
      "Stops deliveries.\nMembers can still acknowledge the records that they hold.",
      run_queue_pause, CONNECTED},
-    {"queue", "resume", "GROUP", 1, 1, NULL, "Starts deliveries again.", run_queue_pause,
+    {"queue", "resume", "GROUP", 1, 1, nullptr, "Starts deliveries again.", run_queue_pause,
      CONNECTED},
 
     HEADING("Operate a Millrace cluster:"),
@@ -617,17 +619,17 @@ const struct cli_command COMMAND_TABLE[] = {
      run_cluster_drain, CONNECTED},
     {"cluster", "drain", "FILE.properties BROKER", 2, 2, DRAIN,
      "On any node: empties a broker, and unregisters it.", run_on_node, ON_NODE},
-    {"cluster", "voters", "COUNT", 1, 1, NULL, "Sets how many nodes vote in the quorum: 1, 3 or 5.",
-     run_cluster_voters, CONNECTED},
+    {"cluster", "voters", "COUNT", 1, 1, nullptr,
+     "Sets how many nodes vote in the quorum: 1, 3 or 5.", run_cluster_voters, CONNECTED},
     {"cluster", "voters", "FILE.properties COUNT", 2, 2, JSON,
      "On any node: sets the number of voters.", run_on_node, ON_NODE},
-    {"cluster", "verify", "[TOPIC ...]", 0, MANY, NULL,
+    {"cluster", "verify", "[TOPIC ...]", 0, MANY, nullptr,
      "Reads all replicas, and checks that they are equal.", run_cluster_verify, CONNECTED},
     {"cluster", "upgrade", "", 0, 0, UPGRADE,
      "Finishes an upgrade, when all brokers run the new version.\n"
      "It raises millrace.version, or Apache Kafka's metadata.version. This cannot be undone.",
      run_cluster_upgrade, CONNECTED},
-    {"cluster", "sql", "QUERY", 1, 1, NULL,
+    {"cluster", "sql", "QUERY", 1, 1, nullptr,
      "Runs a SELECT on the metadata. Secrets are hidden.\n"
      "Example: millrace cluster sql \"SELECT name FROM sqlite_schema\"",
      run_cluster_sql, CONNECTED},
@@ -642,22 +644,22 @@ const struct cli_command COMMAND_TABLE[] = {
      "Use it only when most voters are lost for good. The node continues with the metadata of\n"
      "its own log, or of a snapshot FILE. Read docs/recovery.md first.",
      run_on_node, ON_NODE},
-    {"tier", "status", "", 0, 0, NULL, "Shows what the store has, and whether it works.",
+    {"tier", "status", "", 0, 0, nullptr, "Shows what the store has, and whether it works.",
      run_tier_status, CONNECTED},
     {"tier", "verify", "FILE.properties", 1, 1, TIER_VERIFY,
      "On a broker: checks that the store has all objects.\nSee docs/tiers.md.", run_tier_verify,
      ON_NODE},
-    {"events", NULL, "", 0, 0, EVENTS, "Shows failovers, rebalances, and who changed what.",
+    {"events", nullptr, "", 0, 0, EVENTS, "Shows failovers, rebalances, and who changed what.",
      run_events, CONNECTED},
     {"why", "topic", "TOPIC", 1, 1, WHY_TOPIC, "Explains why it is offline, behind, or large.",
      run_why, CONNECTED},
-    {"why", "group", "GROUP", 1, 1, NULL, "Explains why it rebalances, or lags.", run_why,
+    {"why", "group", "GROUP", 1, 1, nullptr, "Explains why it rebalances, or lags.", run_why,
      CONNECTED},
-    {"why", "broker", "BROKER", 1, 1, NULL, "Explains why it is down, or refuses clients.", run_why,
-     CONNECTED},
-    {"why", "mirror", "MIRROR", 1, 1, NULL, "Explains why it lags, or what holds up the move.",
+    {"why", "broker", "BROKER", 1, 1, nullptr, "Explains why it is down, or refuses clients.",
+     run_why, CONNECTED},
+    {"why", "mirror", "MIRROR", 1, 1, nullptr, "Explains why it lags, or what holds up the move.",
      run_why_mirror, CONNECTED},
-    {"why", "drain", "BROKER", 1, 1, NULL, "Explains why its drain has not finished.", run_why,
+    {"why", "drain", "BROKER", 1, 1, nullptr, "Explains why its drain has not finished.", run_why,
      CONNECTED},
 
     HEADING("Move here from another cluster (see docs/migration.md), back up, and restore:"),
@@ -673,7 +675,7 @@ const struct cli_command COMMAND_TABLE[] = {
      "Shows states and lag.\nThe status is 1 if there is a problem.", run_mirror_status, CONNECTED},
     {"mirror", "set", "MIRROR", 1, 1, MIRROR_CREATE + 1,
      "Changes a mirror. An empty value restores the default.", run_mirror_create, CONNECTED},
-    {"mirror", "pause", "MIRROR [TOPIC ...]", 1, MANY, NULL, "Stops copying for a while.",
+    {"mirror", "pause", "MIRROR [TOPIC ...]", 1, MANY, nullptr, "Stops copying for a while.",
      run_mirror_change, CONNECTED},
     {"mirror", "resume", "MIRROR [TOPIC ...]", 1, MANY, MIRROR_RESUME,
      "Copies paused and stopped topics again.", run_mirror_change, CONNECTED},
@@ -711,29 +713,29 @@ const struct cli_command COMMAND_TABLE[] = {
      ON_NODE},
     {"backup", "verify", "FOLDER|URL", 1, 1, BACKUP_VERIFY,
      "Reads a whole backup, and lists what is damaged.", run_backup_verify, ON_NODE},
-    {"backup", NULL, "FILE.properties FOLDER", 2, 2, BACKUP,
+    {"backup", nullptr, "FILE.properties FOLDER", 2, 2, BACKUP,
      "Copies a node's records and the metadata to a new folder.\n"
      "The node may be running. See docs/backup.md.",
      run_backup, ON_NODE},
-    {"restore", NULL, "FILE.properties FOLDER|URL", 2, 2, RESTORE,
+    {"restore", nullptr, "FILE.properties FOLDER|URL", 2, 2, RESTORE,
      "Fills a node's empty folders from a backup, or from the store.\n"
      "See docs/backup.md.",
      run_restore, ON_NODE},
-    {"dump", NULL, "FOLDER", 1, 1, DUMP, "Prints the records in a partition's folder.", run_dump,
+    {"dump", nullptr, "FOLDER", 1, 1, DUMP, "Prints the records in a partition's folder.", run_dump,
      LOCAL},
 
     HEADING("Other:"),
-    {"completion", NULL, "SHELL", 1, 1, NULL,
+    {"completion", nullptr, "SHELL", 1, 1, nullptr,
      "Prints a script for Tab completion in bash, zsh or fish.\n"
      "Example: eval \"$(millrace completion bash)\"",
      run_completion, LOCAL},
-    {"version", NULL, "", 0, MANY, NULL, "Prints the version and the commit.", run_version,
+    {"version", nullptr, "", 0, MANY, nullptr, "Prints the version and the commit.", run_version,
      ON_NODE},
-    {"help", NULL, "[COMMAND]", 0, MANY, NULL, "Prints this list, or the help of a command.",
+    {"help", nullptr, "[COMMAND]", 0, MANY, nullptr, "Prints this list, or the help of a command.",
      run_help, ON_NODE},
-    {"__complete", NULL, "LINE", 1, 1, NULL, "Prints what can come next, for completion scripts.",
-     run_complete, LOCAL},
-    {"__manual", NULL, "", 0, 0, NULL, "Prints the help of all commands, for the manual page.",
-     run_manual, ON_NODE},
+    {"__complete", nullptr, "LINE", 1, 1, nullptr,
+     "Prints what can come next, for completion scripts.", run_complete, LOCAL},
+    {"__manual", nullptr, "", 0, 0, nullptr,
+     "Prints the help of all commands, for the manual page.", run_manual, ON_NODE},
     {0},
 };

@@ -47,8 +47,8 @@ int run_completion(struct cluster *c, const struct args *a)
     const char *script = strcmp(shell, "bash") == 0   ? BASH
                          : strcmp(shell, "zsh") == 0  ? ZSH
                          : strcmp(shell, "fish") == 0 ? FISH
-                                                      : NULL;
-    if (script == NULL)
+                                                      : nullptr;
+    if (script == nullptr)
         return say(STATUS_USAGE, "there is no completion for \"%s\", only bash, zsh and fish",
                    shell);
     fputs(script, stdout);
@@ -62,7 +62,7 @@ int run_completion(struct cluster *c, const struct args *a)
 static bool is_plain(struct slice word)
 {
     for (size_t i = 0; i < word.size; i++)
-        if (!isalnum(word.data[i]) && memchr("._-:@/+,%", word.data[i], 9) == NULL)
+        if (!isalnum(word.data[i]) && memchr("._-:@/+,%", word.data[i], 9) == nullptr)
             return false;
     return true;
 }
@@ -78,7 +78,7 @@ static void offer(const char *begun, struct slice word)
 
 static void offer_options(const char *begun, const struct option *options)
 {
-    for (; options != NULL && options->name != NULL; options++) {
+    for (; options != nullptr && options->name != nullptr; options++) {
         char text[64];
         snprintf(text, sizeof(text), "--%s", options->name);
         offer(begun, slice_from_text(text));
@@ -88,7 +88,7 @@ static void offer_options(const char *begun, const struct option *options)
 static void offer_topics(struct cluster *c, const char *begun)
 {
     struct metadata_response m;
-    if (cluster_metadata(c, NULL, -1, &m) == STATUS_DONE)
+    if (cluster_metadata(c, nullptr, -1, &m) == STATUS_DONE)
         FOR_EACH (topic, m.topics, m.topics_count)
             if (!topic->is_internal || *begun != '\0')
                 offer(begun, topic->name);
@@ -100,7 +100,7 @@ static void offer_groups(struct cluster *c, const char *begun)
     struct list_groups_response out;
     struct metadata_response m;
     struct channel *channel;
-    int status = cluster_metadata(c, NULL, 0, &m);
+    int status = cluster_metadata(c, nullptr, 0, &m);
     for (size_t i = 0; i < c->nodes.count && status == STATUS_DONE; i++)
         if (cluster_connect(c, c->nodes.items[i].id, &channel) == STATUS_DONE &&
             cluster_ask(c, channel, API_LIST_GROUPS, INT16_MAX, &in, &out) == STATUS_DONE)
@@ -111,7 +111,7 @@ static void offer_groups(struct cluster *c, const char *begun)
 static void offer_brokers(struct cluster *c, const char *begun)
 {
     struct metadata_response m;
-    if (cluster_metadata(c, NULL, 0, &m) == STATUS_DONE)
+    if (cluster_metadata(c, nullptr, 0, &m) == STATUS_DONE)
         FOR_EACH (node, c->nodes.items, c->nodes.count)
             offer(begun, arena_printf(&c->arena, "%d", node->id));
 }
@@ -120,7 +120,7 @@ static void offer_users(struct cluster *c, const char *begun)
 {
     struct describe_user_scram_credentials_request in = {.users_count = -1};
     struct describe_user_scram_credentials_response out;
-    if (cluster_ask(c, NULL, API_DESCRIBE_USER_SCRAM_CREDENTIALS, 0, &in, &out) == STATUS_DONE)
+    if (cluster_ask(c, nullptr, API_DESCRIBE_USER_SCRAM_CREDENTIALS, 0, &in, &out) == STATUS_DONE)
         FOR_EACH (it, out.results, out.results_count)
             offer(begun, it->user);
 }
@@ -129,7 +129,7 @@ static void offer_mirrors(struct cluster *c, const char *begun)
 {
     struct describe_mirrors_request in = {.states = true};
     struct describe_mirrors_response out;
-    if (cluster_ask(c, NULL, API_DESCRIBE_MIRRORS, 0, &in, &out) == STATUS_DONE)
+    if (cluster_ask(c, nullptr, API_DESCRIBE_MIRRORS, 0, &in, &out) == STATUS_DONE)
         FOR_EACH (it, out.mirrors, out.mirrors_count)
             offer(begun, it->name);
 }
@@ -184,24 +184,24 @@ static const struct option *option_before(const struct args *a, const char *word
 {
     const struct option *const LISTS[] = {a->command->options, command_shared_options(a->command)};
     for (size_t i = 0; i < ARRAY_COUNT(LISTS); i++)
-        for (const struct option *o = LISTS[i]; o != NULL && o->name != NULL; o++)
-            if (o->value != NULL && word[0] == '-' &&
+        for (const struct option *o = LISTS[i]; o != nullptr && o->name != nullptr; o++)
+            if (o->value != nullptr && word[0] == '-' &&
                 ((word[1] == '-' && strcmp(word + 2, o->name) == 0) ||
                  (o->letter != 0 && word[1] == o->letter && word[2] == '\0')))
                 return o;
-    return NULL;
+    return nullptr;
 }
 
 /* Offers the nouns, or the verbs of one. Each is offered once. */
 static void offer_commands(const char *noun, const char *begun)
 {
-    for (const struct cli_command *it = COMMAND_TABLE; it->noun != NULL; it++) {
+    for (const struct cli_command *it = COMMAND_TABLE; it->noun != nullptr; it++) {
         const struct cli_command *first = COMMAND_TABLE;
         while (strcmp(first->noun, it->noun) != 0)
             first++;
-        if (noun == NULL && it == first && it->noun[0] != '_')
+        if (noun == nullptr && it == first && it->noun[0] != '_')
             offer(begun, slice_from_text(it->noun));
-        else if (noun != NULL && it->verb != NULL && command_find(noun, it->verb) == it)
+        else if (noun != nullptr && it->verb != nullptr && command_find(noun, it->verb) == it)
             offer(begun, slice_from_text(it->verb));
     }
 }
@@ -215,16 +215,17 @@ static void leave(int signal)
 static void complete(struct cluster *c, char **words, int count)
 {
     const char *begun = words[count - 1];
-    const struct cli_command *command = count > 2 ? command_find(words[1], words[2]) : NULL;
-    int skipped = command != NULL && command->verb != NULL ? 3 : 2;
+    const struct cli_command *command = count > 2 ? command_find(words[1], words[2]) : nullptr;
+    int skipped = command != nullptr && command->verb != nullptr ? 3 : 2;
     struct args a;
-    if (command == NULL || skipped >= count) {
-        offer_commands(count > 2 ? words[1] : NULL, begun);
+    if (command == nullptr || skipped >= count) {
+        offer_commands(count > 2 ? words[1] : nullptr, begun);
         return;
     }
     args_parse(&a, command, words + skipped, count - skipped - 1); /* it is not complete yet */
-    const struct option *option = count - 1 > skipped ? option_before(&a, words[count - 2]) : NULL;
-    if (option == NULL && begun[0] == '-') {
+    const struct option *option =
+        count - 1 > skipped ? option_before(&a, words[count - 2]) : nullptr;
+    if (option == nullptr && begun[0] == '-') {
         offer_options(begun, command->options);
         offer_options(begun, command_shared_options(command));
     } else if (count == 3 && command->kind == ON_NODE) {
@@ -232,7 +233,7 @@ static void complete(struct cluster *c, char **words, int count)
             offer_commands(words[1], begun);
     } else if (command->kind != ON_NODE && settings_gather(&c->settings, &a) == STATUS_DONE) {
         offer_values(
-            c, option != NULL ? slice_from_text(option->value) : kind_of(command, a.words.count),
+            c, option != nullptr ? slice_from_text(option->value) : kind_of(command, a.words.count),
             begun);
     }
     args_deinit(&a);
@@ -244,7 +245,7 @@ int run_complete(struct cluster *c, const struct args *a)
     struct slice rest = slice_from_text(a->words.items[0]), word;
     VEC(char *) words = {0};
     signal(SIGALRM, leave);
-    setitimer(ITIMER_REAL, &limit, NULL);
+    setitimer(ITIMER_REAL, &limit, nullptr);
     while (slice_next(&rest, ' ', &word))
         if (word.size > 0 || slice_is_null(rest)) /* several blanks are one */
             vec_push(&words, slice_to_text(word));

@@ -9,7 +9,7 @@
 
 static bool is_shown(const struct cli_command *c)
 {
-    return c->run != NULL && c->noun[0] != '_';
+    return c->run != nullptr && c->noun[0] != '_';
 }
 
 static int summary_size(const struct cli_command *c)
@@ -19,8 +19,8 @@ static int summary_size(const struct cli_command *c)
 
 static int usage_print(FILE *out, const char *before, const struct cli_command *c)
 {
-    return fprintf(out, "%smillrace %s%s%s%s%s", before, c->noun, c->verb != NULL ? " " : "",
-                   c->verb != NULL ? c->verb : "", *c->words != '\0' ? " " : "", c->words);
+    return fprintf(out, "%smillrace %s%s%s%s%s", before, c->noun, c->verb != nullptr ? " " : "",
+                   c->verb != nullptr ? c->verb : "", *c->words != '\0' ? " " : "", c->words);
 }
 
 /* Goes to a column: of this line, which has `width` characters, or else of the next one. */
@@ -40,7 +40,7 @@ static const struct cli_command *verbs_print(FILE *out, const struct cli_command
 {
     const struct cli_command *it = first;
     int width = indent(out, fprintf(out, "  millrace %s", first->noun), NOUN_COLUMN);
-    for (; it->verb != NULL && strcmp(it->noun, first->noun) == 0; it++) {
+    for (; it->verb != nullptr && strcmp(it->noun, first->noun) == 0; it++) {
         if (command_find(it->noun, it->verb) != it)
             continue; /* the second form of a command */
         if (it != first && width + (int)strlen(it->verb) + 5 > WIDTH) {
@@ -59,15 +59,15 @@ int help_overview(FILE *out)
 {
     fputs("millrace - a Kafka-compatible, clustered, replicated broker in one binary\n", out);
     fputs("Add --help to a command for its options, as in: millrace topic create --help\n", out);
-    for (const struct cli_command *it = COMMAND_TABLE; it->noun != NULL; it++) {
-        if (it->run == NULL) {
+    for (const struct cli_command *it = COMMAND_TABLE; it->noun != nullptr; it++) {
+        if (it->run == nullptr) {
             fprintf(out, "\n%s\n", it->help);
-        } else if (is_shown(it) && it->verb != NULL && it[1].noun != NULL &&
+        } else if (is_shown(it) && it->verb != nullptr && it[1].noun != nullptr &&
                    strcmp(it[1].noun, it->noun) == 0) {
             it = verbs_print(out, it);
         } else if (is_shown(it)) {
             indent(out,
-                   fprintf(out, "  millrace %s %s", it->noun, it->verb != NULL ? it->verb : ""),
+                   fprintf(out, "  millrace %s %s", it->noun, it->verb != nullptr ? it->verb : ""),
                    NOUN_COLUMN);
             fprintf(out, "%.*s\n", summary_size(it), it->help);
         }
@@ -83,7 +83,7 @@ static void row_print(FILE *out, const struct cli_command *c)
 
 int help_noun(FILE *out, const char *noun)
 {
-    for (const struct cli_command *it = COMMAND_TABLE; it->noun != NULL; it++)
+    for (const struct cli_command *it = COMMAND_TABLE; it->noun != nullptr; it++)
         if (strcmp(it->noun, noun) == 0)
             row_print(out, it);
     fputs("\nAdd --help to a command for its options.\n", out);
@@ -94,10 +94,10 @@ int help_noun(FILE *out, const char *noun)
 
 static void options_print(const struct option *options)
 {
-    for (; options != NULL && options->name != NULL; options++) {
+    for (; options != nullptr && options->name != nullptr; options++) {
         int width = options->letter != 0 ? printf("  -%c, ", options->letter) : printf("      ");
-        width += printf("--%s%s%s", options->name, options->value != NULL ? " " : "",
-                        options->value != NULL ? options->value : "");
+        width += printf("--%s%s%s", options->name, options->value != nullptr ? " " : "",
+                        options->value != nullptr ? options->value : "");
         indent(stdout, width, COLUMN);
         for (const char *at = options->help; *at != '\0'; at++) {
             putchar(*at);
@@ -111,8 +111,8 @@ static void options_print(const struct option *options)
 static void command_print(const struct cli_command *c)
 {
     usage_print(stdout, "", c);
-    printf("%s\n\n%s\n", c->options != NULL || c->kind != ON_NODE ? " [OPTIONS]" : "", c->help);
-    if (c->options != NULL)
+    printf("%s\n\n%s\n", c->options != nullptr || c->kind != ON_NODE ? " [OPTIONS]" : "", c->help);
+    if (c->options != nullptr)
         puts("\nOptions:");
     options_print(c->options);
 }
@@ -126,8 +126,8 @@ int help_command(const struct cli_command *c)
         puts("\nConnection and output:");
         options_print(GLOBAL_OPTIONS);
     }
-    for (const struct cli_command *it = COMMAND_TABLE; it->noun != NULL; it++) {
-        if (it != with_file && (it == c || c->verb != NULL || strcmp(it->noun, c->noun) != 0))
+    for (const struct cli_command *it = COMMAND_TABLE; it->noun != nullptr; it++) {
+        if (it != with_file && (it == c || c->verb != nullptr || strcmp(it->noun, c->noun) != 0))
             continue;
         if (first)
             puts("\nSee also:");
@@ -143,11 +143,11 @@ int run_help(struct cluster *c, const struct args *a)
 {
     const char *noun = a->words.count > 0 ? a->words.items[0] : "";
     const struct cli_command *one =
-        command_find(noun, a->words.count > 1 ? a->words.items[1] : NULL);
+        command_find(noun, a->words.count > 1 ? a->words.items[1] : nullptr);
     (void)c;
-    if (one != NULL)
+    if (one != nullptr)
         return help_command(one);
-    for (const struct cli_command *it = COMMAND_TABLE; it->noun != NULL; it++)
+    for (const struct cli_command *it = COMMAND_TABLE; it->noun != nullptr; it++)
         if (is_shown(it) && strcmp(it->noun, noun) == 0)
             return help_noun(stdout, noun);
     return help_overview(stdout);
@@ -156,7 +156,7 @@ int run_help(struct cluster *c, const struct args *a)
 int run_manual(struct cluster *c, const struct args *a)
 {
     (void)c, (void)a;
-    for (const struct cli_command *it = COMMAND_TABLE; it->noun != NULL; it++) {
+    for (const struct cli_command *it = COMMAND_TABLE; it->noun != nullptr; it++) {
         if (!is_shown(it))
             continue;
         command_print(it);

@@ -16,7 +16,7 @@
 int main(int argc, char **argv)
 {
     /* A command may end while another thread still uses OpenSSL, so exit() must not free it. */
-    CHECK(OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL) == 1);
+    CHECK(OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr) == 1);
     /* Whatever a library or a command creates, other users cannot read it. */
     mode_t callers = umask(0);
     umask(callers | S_IWGRP | S_IRWXO);

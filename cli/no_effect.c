@@ -9,44 +9,44 @@
 static const struct rule {
     const char *commands, *options, *with, *without;
 } RULES[] = {
-    {"consume queue", "format key-delimiter offsets null", "json envelope", NULL},
+    {"consume queue", "format key-delimiter offsets null", "json envelope", nullptr},
     {"consume", "key-delimiter offsets delimiter", "format", "json envelope"},
-    {"consume", "delimiter", "json", NULL},
-    {"consume topic group queue schema", "json", "envelope names", NULL},
-    {"produce", "key-delimiter null", "json", NULL},
-    {"produce", "null", NULL, "key-delimiter json"},
-    {"consume queue", "registry", NULL, "decode"},
-    {"queue", "decode", "exec", NULL},
-    {"produce", "registry", NULL, "schema key-schema"},
-    {"produce", "message", NULL, "schema"},
-    {"produce", "key-message", NULL, "key-schema"},
-    {"produce", "key-schema", NULL, "key-delimiter with-key json"},
-    {"schema", "version", "id", NULL},
-    {"schema", "all", "names", NULL},
+    {"consume", "delimiter", "json", nullptr},
+    {"consume topic group queue schema", "json", "envelope names", nullptr},
+    {"produce", "key-delimiter null", "json", nullptr},
+    {"produce", "null", nullptr, "key-delimiter json"},
+    {"consume queue", "registry", nullptr, "decode"},
+    {"queue", "decode", "exec", nullptr},
+    {"produce", "registry", nullptr, "schema key-schema"},
+    {"produce", "message", nullptr, "schema"},
+    {"produce", "key-message", nullptr, "key-schema"},
+    {"produce", "key-schema", nullptr, "key-delimiter with-key json"},
+    {"schema", "version", "id", nullptr},
+    {"schema", "all", "names", nullptr},
     {"acl", "prefix", "cluster", "topic group transactional-id"},
-    {"move", "timeout keep-throttle", NULL, "wait cancel"},
-    {"mirror", "from", "from-source", NULL},
-    {"mirror", "max-age", "accept", NULL},
-    {"mirror", "replace", NULL, "from from-source"},
-    {"restore", "uncut-compacted", "uncut", NULL},
-    {"dump", "bootstrap-server tls ca cert key user", NULL, NULL},
-    {"kafka-topics", "topic", "topic-id", NULL},
-    {"kafka-topics", "exclude-internal", "create", NULL},
+    {"move", "timeout keep-throttle", nullptr, "wait cancel"},
+    {"mirror", "from", "from-source", nullptr},
+    {"mirror", "max-age", "accept", nullptr},
+    {"mirror", "replace", nullptr, "from from-source"},
+    {"restore", "uncut-compacted", "uncut", nullptr},
+    {"dump", "bootstrap-server tls ca cert key user", nullptr, nullptr},
+    {"kafka-topics", "topic", "topic-id", nullptr},
+    {"kafka-topics", "exclude-internal", "create", nullptr},
     {"kafka-topics kafka-configs kafka-consumer-groups",
-     "partition-size-limit-per-response all verbose", NULL, "describe"},
-    {"kafka-acls", "allow-host", NULL, "allow-principal"},
-    {"kafka-acls", "deny-host", NULL, "deny-principal"},
+     "partition-size-limit-per-response all verbose", nullptr, "describe"},
+    {"kafka-acls", "allow-host", nullptr, "allow-principal"},
+    {"kafka-acls", "deny-host", nullptr, "deny-principal"},
     {"kafka-acls", "group", "producer", "consumer"},
-    {"kafka-acls", "cluster delegation-token user-principal", "producer consumer", NULL},
-    {"kafka-acls", "resource-pattern-type", NULL,
+    {"kafka-acls", "cluster delegation-token user-principal", "producer consumer", nullptr},
+    {"kafka-acls", "resource-pattern-type", nullptr,
      "topic group cluster transactional-id delegation-token user-principal"},
-    {"kafka-consumer-groups", "topic", "from-file", NULL},
-    {"kafka-consumer-groups", "execute all-topics", NULL, "reset-offsets"},
-    {"kafka-consumer-groups", "timeout", NULL, NULL},
+    {"kafka-consumer-groups", "topic", "from-file", nullptr},
+    {"kafka-consumer-groups", "execute all-topics", nullptr, "reset-offsets"},
+    {"kafka-consumer-groups", "timeout", nullptr, nullptr},
     {"kafka-console-producer",
      "sync batch-size timeout max-memory-bytes max-partition-memory-bytes message-send-max-retries "
      "metadata-expiry-ms request-timeout-ms retry-backoff-ms socket-buffer-size",
-     NULL, NULL},
+     nullptr, nullptr},
 };
 
 /* Returns the first word that both lists have, or null. */
@@ -64,7 +64,7 @@ static void option_warn(struct slice option, struct slice with, const char *with
     if (with.size > 0)
         say(STATUS_DONE, "--" SLICE_FMT " has no effect with --" SLICE_FMT, SLICE_ARG(option),
             SLICE_ARG(with));
-    else if (without != NULL)
+    else if (without != nullptr)
         say(STATUS_DONE, "--" SLICE_FMT " has no effect without --%.*s", SLICE_ARG(option),
             (int)strcspn(without, " "), without);
     else
@@ -76,7 +76,7 @@ void no_effect_warn(const char *command, struct slice given)
     FOR_EACH (r, RULES, ARRAY_COUNT(RULES)) {
         struct slice with = common(slice_from_text(r->with), given);
         if (common(slice_from_text(r->commands), slice_from_text(command)).size == 0 ||
-            (r->with != NULL && with.size == 0) ||
+            (r->with != nullptr && with.size == 0) ||
             common(slice_from_text(r->without), given).size > 0)
             continue;
         for (struct slice rest = slice_from_text(r->options), option;

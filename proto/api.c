@@ -14,5 +14,5 @@ const struct api_info *api_find(int16_t key)
         else
             high = middle;
     }
-    return low < api_table_count && api_table[low].key == key ? &api_table[low] : NULL;
+    return low < api_table_count && api_table[low].key == key ? &api_table[low] : nullptr;
 }

@@ -11,12 +11,12 @@ const char *codec_name(int codec)
 {
     if (codec == CODEC_PRODUCER)
         return "producer";
-    return codec >= 0 && codec < (int)ARRAY_COUNT(names) ? names[codec] : NULL;
+    return codec >= 0 && codec < (int)ARRAY_COUNT(names) ? names[codec] : nullptr;
 }
 
 int codec_pay(struct codec_bill *bill, size_t bytes)
 {
-    if (bill == NULL || bytes <= MAX(bill->charge.amount, CODEC_FREE_BYTES))
+    if (bill == nullptr || bytes <= MAX(bill->charge.amount, CODEC_FREE_BYTES))
         return 0;
     if (bytes > bill->bytes_max)
         return -E2BIG;
@@ -26,7 +26,7 @@ int codec_pay(struct codec_bill *bill, size_t bytes)
 /* It depends on the stream and the settings only, so a batch that is sent again fares the same. */
 static size_t limit_of(const struct codec_output *out)
 {
-    if (out->bill == NULL)
+    if (out->bill == nullptr)
         return out->limit_bytes;
     size_t most = out->bill->bytes_max;
     return MIN(out->limit_bytes, most - MIN(out->window_bytes, most - most / 2) - 1);
@@ -83,7 +83,7 @@ int codec_decompress_paid(int codec, struct slice in, struct buffer *out, size_t
 
 int codec_decompress(int codec, struct slice in, struct buffer *out, size_t limit_bytes)
 {
-    return codec_decompress_paid(codec, in, out, limit_bytes, NULL);
+    return codec_decompress_paid(codec, in, out, limit_bytes, nullptr);
 }
 
 bool codec_java_reads(int codec, struct slice in)

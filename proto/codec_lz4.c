@@ -26,7 +26,7 @@ static int decompress_frame(LZ4F_dctx *ctx, struct slice in, struct codec_output
         if (err != 0)
             return err;
         size_t written = room, taken = in.size;
-        hint = LZ4F_decompress(ctx, out->data + out->size, &written, in.data, &taken, NULL);
+        hint = LZ4F_decompress(ctx, out->data + out->size, &written, in.data, &taken, nullptr);
         if (LZ4F_isError(hint))
             return -EBADMSG;
         if (hint != 0 && written == 0 && taken == 0)

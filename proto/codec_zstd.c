@@ -37,7 +37,7 @@ int zstd_decompress(struct slice in, struct codec_output *out)
     if (in.size == 0)
         return -EBADMSG;
     ZSTD_DCtx *ctx = ZSTD_createDCtx();
-    if (ctx == NULL)
+    if (ctx == nullptr)
         return -ENOMEM;
     size_t ret = ZSTD_DCtx_setParameter(ctx, ZSTD_d_windowLogMax, WINDOW_LOG_MAX);
     CHECK(!ZSTD_isError(ret));

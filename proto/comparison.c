@@ -195,7 +195,7 @@ static bool take_survey(struct comparison *c)
 /* Returns the replica whose checksum most others have, too. *votes counts them, *voters all. */
 static const struct compared *majority(struct comparison *c, int *votes, int *voters)
 {
-    const struct compared *best = NULL;
+    const struct compared *best = nullptr;
     *votes = *voters = 0;
     FOR_EACH_LEFT(r, c)
     {

@@ -6,7 +6,7 @@
 int request_header_version(int16_t api_key, int16_t api_version)
 {
     const struct api_info *api = api_find(api_key);
-    return api != NULL && api_version >= api->flexible_from ? 2 : 1;
+    return api != nullptr && api_version >= api->flexible_from ? 2 : 1;
 }
 
 int response_header_version(int16_t api_key, int16_t api_version)
@@ -73,7 +73,7 @@ void request_frame_encode(struct wire_writer *w, const struct request_header *he
                           const void *message)
 {
     const struct api_info *api = api_find(header->api_key);
-    CHECK(api != NULL);
+    CHECK(api != nullptr);
     struct frame_mark mark = frame_begin(w);
     request_header_encode(w, header);
     api->request.encode(w, header->api_version, message);
@@ -84,7 +84,7 @@ int response_frame_encode(struct wire_writer *w, const struct request_header *he
                           const void *message)
 {
     const struct api_info *api = api_find(header->api_key);
-    CHECK(api != NULL && w->out->size == 0);
+    CHECK(api != nullptr && w->out->size == 0);
     w->size_max = ANSWER_SIZE_MAX;
     w->overflow = false;
     struct frame_mark mark = frame_begin(w);

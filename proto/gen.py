@@ -420,7 +420,7 @@ class CWriter:
         self.put(f"struct {struct.type} *{name}_array(struct arena *arena, int32_t count)")
         self.put("{")
         self.put("if (count <= 0)", 1)
-        self.put("return NULL;", 2)
+        self.put("return nullptr;", 2)
         self.put(f"struct {struct.type} *items = "
                  "arena_need(arena, (size_t)count * sizeof(*items));", 1)
         self.put("FOR_EACH (item, items, count)", 1)
@@ -467,7 +467,7 @@ class CWriter:
                 self.put(f"*item = {self.get_value(field)};", depth + 1)
         elif field.struct is not None and field.is_pointer:
             self.put(f"{target} = wire_get_presence(r, sizeof(*{target}));", depth)
-            self.put(f"if ({target} != NULL)", depth)
+            self.put(f"if ({target} != nullptr)", depth)
             self.put(f"{field.struct.name}_read(r, version, {target});", depth + 1)
         elif field.struct is not None:
             self.put(f"{field.struct.name}_read(r, version, &{target});", depth)
@@ -558,8 +558,8 @@ class CWriter:
             self.put(f"FOR_EACH (item, {source}, {source}_count)", depth)
             self.put_value(field, "item" if field.struct is not None else "*item", depth + 1)
         elif field.is_pointer:
-            self.put(f"wire_put_presence(w, {source} != NULL);", depth)
-            self.put(f"if ({source} != NULL)", depth)
+            self.put(f"wire_put_presence(w, {source} != nullptr);", depth)
+            self.put(f"if ({source} != nullptr)", depth)
             self.put_value(field, source, depth + 1)
         else:
             self.put_value(field, f"&{source}" if field.struct is not None else source, depth)
@@ -613,7 +613,7 @@ class CWriter:
         if field.struct is not None:
             return f"!{field.struct.name}_is_default(&{source})"
         if field.type in LENGTH_PREFIXED:
-            return f"{source}.data != NULL" if field.nullable else f"{source}.size != 0"
+            return f"{source}.data != nullptr" if field.nullable else f"{source}.size != 0"
         if field.type == "uuid":
             return f"!uuid_is_zero({source})"
         return f"{source} != {self.default_value(field) or '0'}"

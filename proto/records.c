@@ -197,14 +197,14 @@ static const uint8_t *get_uvarlong(const uint8_t *p, const uint8_t *end, int byt
             return p;
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 static inline const uint8_t *get_varlong(const uint8_t *p, const uint8_t *end, int64_t *out)
 {
     uint64_t v = 0;
-    if (p == NULL)
-        return NULL;
+    if (p == nullptr)
+        return nullptr;
     if (p < end && *p < 0x80)
         v = *p++;
     else
@@ -216,8 +216,8 @@ static inline const uint8_t *get_varlong(const uint8_t *p, const uint8_t *end, i
 static inline const uint8_t *get_varint(const uint8_t *p, const uint8_t *end, int32_t *out)
 {
     uint64_t v = 0;
-    if (p == NULL)
-        return NULL;
+    if (p == nullptr)
+        return nullptr;
     if (p < end && *p < 0x80)
         v = *p++;
     else
@@ -233,10 +233,10 @@ static inline const uint8_t *get_bytes(const uint8_t *p, const uint8_t *end, str
     int32_t size;
     *out = SLICE_NULL;
     p = get_varint(p, end, &size);
-    if (p == NULL || size < 0)
+    if (p == nullptr || size < 0)
         return p;
     if (size > end - p)
-        return NULL;
+        return nullptr;
     *out = slice_of(p, (size_t)size);
     return p + size;
 }
@@ -248,10 +248,10 @@ int record_header_next(struct slice *headers, struct slice *key, struct slice *v
         return 0;
     const uint8_t *end = headers->data + headers->size;
     const uint8_t *p = get_bytes(headers->data, end, key);
-    if (p == NULL || slice_is_null(*key))
+    if (p == nullptr || slice_is_null(*key))
         return -EBADMSG;
     p = get_bytes(p, end, value);
-    if (p == NULL)
+    if (p == nullptr)
         return -EBADMSG;
     *headers = slice_of(p, (size_t)(end - p));
     return 1;
@@ -275,17 +275,17 @@ int record_next(struct record_iter *it, struct record *out)
     if (it->at == it->end)
         return 0;
     const uint8_t *p = get_varint(it->at, it->end, &size);
-    if (p == NULL || size < RECORD_SIZE_MIN || size > it->end - p)
+    if (p == nullptr || size < RECORD_SIZE_MIN || size > it->end - p)
         return -EBADMSG;
 
     const uint8_t *end = p + size;
     p++; /* the record's attributes, which are not in use */
     p = get_varlong(p, end, &out->timestamp_delta);
     p = get_varint(p, end, &out->offset_delta);
-    p = p == NULL ? NULL : get_bytes(p, end, &out->key);
-    p = p == NULL ? NULL : get_bytes(p, end, &out->value);
+    p = p == nullptr ? nullptr : get_bytes(p, end, &out->key);
+    p = p == nullptr ? nullptr : get_bytes(p, end, &out->value);
     p = get_varint(p, end, &out->headers_count);
-    if (p == NULL)
+    if (p == nullptr)
         return -EBADMSG;
 
     out->headers = slice_of(p, (size_t)(end - p));
@@ -308,7 +308,7 @@ int batch_control_decode(struct slice batch, struct control_record *out)
         return err;
     if (!batch_is_control(&h) || batch_codec(&h) != CODEC_NONE)
         return -EBADMSG;
-    err = batch_body(batch, &h, 0, NULL, &body);
+    err = batch_body(batch, &h, 0, nullptr, &body);
     if (err != 0)
         return err;
     struct record_iter it = record_iter(body);

@@ -46,7 +46,7 @@ bool records_have_old(struct slice records)
 static bool message_decode(struct slice entry, struct message *m)
 {
     struct wire_reader r;
-    wire_reader_init(&r, entry, NULL);
+    wire_reader_init(&r, entry, nullptr);
     m->offset = wire_get_i64(&r);
     (void)wire_get_i32(&r);
     uint32_t crc = (uint32_t)wire_get_i32(&r);

@@ -16,7 +16,7 @@ static const struct spread_broker *broker_find(const struct spread_brokers *b, i
     FOR_EACH (broker, b->list.items, b->list.count)
         if (broker->node_id == node_id)
             return broker;
-    return NULL;
+    return nullptr;
 }
 
 int spread_racks(const struct spread_brokers *b, const int32_t *replicas, int count)
@@ -24,10 +24,10 @@ int spread_racks(const struct spread_brokers *b, const int32_t *replicas, int co
     int racks = 0;
     for (int i = 0; i < count; i++) {
         const struct spread_broker *broker = broker_find(b, replicas[i]);
-        bool first = broker != NULL;
+        bool first = broker != nullptr;
         for (int k = 0; first && k < i; k++) {
             const struct spread_broker *other = broker_find(b, replicas[k]);
-            first = other == NULL || !slice_equal(other->rack, broker->rack);
+            first = other == nullptr || !slice_equal(other->rack, broker->rack);
         }
         racks += first;
     }
@@ -37,7 +37,7 @@ int spread_racks(const struct spread_brokers *b, const int32_t *replicas, int co
 enum spread spread_of(const struct spread_brokers *b, const int32_t *replicas, int count)
 {
     for (int i = 0; i < count; i++)
-        if (broker_find(b, replicas[i]) == NULL)
+        if (broker_find(b, replicas[i]) == nullptr)
             return SPREAD_LACKS_COPIES;
     if (b->rackless || spread_racks(b, replicas, count) >= MIN(count, b->racks))
         return SPREAD_GOOD;

@@ -42,7 +42,7 @@ static struct slice text(struct arena *arena, const char *fmt, ...)
     va_end(args);
     CHECK(size >= 0 && size < (int)sizeof(line));
     void *copy = arena_alloc(arena, (size_t)size + 1);
-    if (copy == NULL)
+    if (copy == nullptr)
         return SLICE_NULL;
     memcpy(copy, line, (size_t)size);
     return slice_of(copy, (size_t)size);
@@ -149,9 +149,9 @@ static void add_record_error(struct validated *out, struct arena *arena, int32_t
                              struct slice message)
 {
     int32_t room = MIN(out->header.records_count, RECORD_ERRORS_MAX);
-    if (out->record_errors == NULL)
+    if (out->record_errors == nullptr)
         out->record_errors = arena_alloc_array(arena, (size_t)room, sizeof(struct record_error));
-    if (out->record_errors == NULL || out->record_errors_count >= room)
+    if (out->record_errors == nullptr || out->record_errors_count >= room)
         return;
     out->record_errors[out->record_errors_count++] = (struct record_error){index, message};
 }
@@ -233,7 +233,7 @@ static enum error_code check_records(struct slice body, const struct validate_ru
                                r.size, rules->decompressed_message_bytes_max));
 
         enum error_code record_err = check_record(rules, now_ms, &r, count, arena, out);
-        if (rules->judge != NULL && record_err == ERR_NONE)
+        if (rules->judge != nullptr && record_err == ERR_NONE)
             record_err = judge_record(rules, &r, count, arena, out);
         if (record_err != ERR_NONE && worst != ERR_INVALID_TIMESTAMP)
             worst = record_err;

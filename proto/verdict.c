@@ -122,5 +122,5 @@ const char *verdict_doubt(const struct verdict *v, int32_t node)
     if (is_silent(&v->facts, node))
         return "unreachable";
     bool asked = v->facts.roll_count > 0 || node == v->facts.node;
-    return asked || verdict_is_current(v) ? NULL : "unknown";
+    return asked || verdict_is_current(v) ? nullptr : "unknown";
 }

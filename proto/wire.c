@@ -29,7 +29,7 @@ struct uuid wire_get_uuid(struct wire_reader *r)
 {
     struct uuid id = UUID_ZERO;
     const uint8_t *p = wire_take(r, sizeof(id.bytes));
-    if (p != NULL)
+    if (p != nullptr)
         memcpy(id.bytes, p, sizeof(id.bytes));
     return id;
 }
@@ -40,7 +40,7 @@ uint32_t wire_get_uvarint(struct wire_reader *r)
     uint32_t value = 0;
     for (int shift = 0; shift < 32; shift += 7) {
         const uint8_t *p = wire_take(r, 1);
-        if (p == NULL)
+        if (p == nullptr)
             return 0;
         uint32_t part = *p & 0x7f;
         if (32 - shift < 7 && part >> (32 - shift) != 0)
@@ -79,10 +79,10 @@ static struct slice get_slice(struct wire_reader *r, int64_t length)
  * well. */
 static struct slice text_mend(struct wire_reader *r, struct slice s)
 {
-    if (r->arena == NULL || utf8_is_valid(s))
+    if (r->arena == nullptr || utf8_is_valid(s))
         return s;
     uint8_t *out = arena_alloc(r->arena, s.size);
-    if (out == NULL) {
+    if (out == nullptr) {
         wire_fail(r, -ENOMEM);
         return SLICE_NULL;
     }
@@ -121,10 +121,10 @@ void *wire_get_array(struct wire_reader *r, bool flexible, bool nullable, struct
     int64_t length_max = MIN((int64_t)(wire_remaining(r) / item.wire_size_min), INT32_MAX);
     *count = (int32_t)get_length(r, length, nullable, length_max);
     if (*count <= 0)
-        return NULL;
+        return nullptr;
     r->items += (size_t)*count;
     void *items = arena_alloc_array(r->arena, (size_t)*count, item.memory_size);
-    if (items == NULL) {
+    if (items == nullptr) {
         wire_fail(r, -ENOMEM);
         *count = 0;
     }
@@ -134,9 +134,9 @@ void *wire_get_array(struct wire_reader *r, bool flexible, bool nullable, struct
 void *wire_get_presence(struct wire_reader *r, size_t memory_size)
 {
     if (wire_get_i8(r) < 0 || r->err != 0)
-        return NULL;
+        return nullptr;
     void *item = arena_alloc(r->arena, memory_size);
-    if (item == NULL)
+    if (item == nullptr)
         wire_fail(r, -ENOMEM);
     return item;
 }
@@ -274,7 +274,7 @@ void wire_put_bytes(struct wire_writer *w, bool flexible, bool nullable, struct 
 
 void wire_put_records(struct wire_writer *w, bool flexible, bool nullable, struct records value)
 {
-    if (value.file == NULL) {
+    if (value.file == nullptr) {
         wire_put_bytes(w, flexible, nullable, value.bytes);
         return;
     }

@@ -65,7 +65,7 @@ static inline const uint8_t *wire_take(struct wire_reader *r, size_t size)
 {
     if (__builtin_expect(wire_remaining(r) < size, 0)) {
         wire_fail(r, -EBADMSG);
-        return NULL;
+        return nullptr;
     }
     const uint8_t *taken = r->at;
     r->at += size;

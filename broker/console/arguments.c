@@ -27,7 +27,7 @@ static bool is_listed(const char *names, struct slice key)
 static void names_check(struct call *c, const struct json *map, const char *names, const char *what)
 {
     int count = 0;
-    for (const struct json *one = map->first; one != NULL && call_ok(c); one = one->next) {
+    for (const struct json *one = map->first; one != nullptr && call_ok(c); one = one->next) {
         if (++count > ARGUMENTS_MAX)
             call_invalid(c, "A request may have at most %d %ss.", ARGUMENTS_MAX, what);
         if (!is_listed(names, one->key))
@@ -57,9 +57,9 @@ bool arguments_check(struct call *c)
     size_t limit = c->arena.limit_bytes = c->arena.used_bytes + c->body_text.size + tree;
     c->body = json_read(&c->arena, c->body_text);
     c->arena.limit_bytes = 0;
-    if (c->body == NULL && c->arena.used_bytes + 2 * sizeof(struct json) > limit)
+    if (c->body == nullptr && c->arena.used_bytes + 2 * sizeof(struct json) > limit)
         return call_fail(c, ERR_MESSAGE_TOO_LARGE, "The body has too many values.");
-    if (c->body == NULL || c->body->kind != JSON_MAP)
+    if (c->body == nullptr || c->body->kind != JSON_MAP)
         return call_invalid(c, "The body is not a JSON object.");
     names_check(c, c->body, c->route->body, "field");
     return call_ok(c);
@@ -69,19 +69,20 @@ bool arguments_check(struct call *c)
 const struct json *argument(const struct call *c, const char *name)
 {
     const struct json *found = json_get(c->query, name);
-    if (found != NULL)
-        return found->text.size > 0 || c->route->changes ? found : NULL;
+    if (found != nullptr)
+        return found->text.size > 0 || c->route->changes ? found : nullptr;
     found = json_get(c->path, name);
-    if (found != NULL && slice_equals_text(found->text, "-") && json_get(c->query, "name") != NULL)
+    if (found != nullptr && slice_equals_text(found->text, "-") &&
+        json_get(c->query, "name") != nullptr)
         return json_get(c->query, "name");
-    if (found == NULL && c->body != NULL)
+    if (found == nullptr && c->body != nullptr)
         found = json_get(c->body, name);
-    return found != NULL && found->kind != JSON_NULL ? found : NULL;
+    return found != nullptr && found->kind != JSON_NULL ? found : nullptr;
 }
 
 struct slice argument_scalar(struct call *c, const struct json *value)
 {
-    if (value == NULL || value->kind == JSON_NULL)
+    if (value == nullptr || value->kind == JSON_NULL)
         return SLICE_NULL;
     if (value->kind == JSON_TRUE || value->kind == JSON_FALSE)
         return value->kind == JSON_TRUE ? SLICE("true") : SLICE("false");
@@ -118,7 +119,7 @@ int64_t argument_whole(struct call *c, const struct json *value, int64_t min, in
 {
     struct slice text = argument_scalar(c, value);
     int64_t number;
-    if (value == NULL)
+    if (value == nullptr)
         return -1;
     if (text.size > 0 && whole_read((const char *)text.data, &number) && number >= min &&
         number <= max)
@@ -156,7 +157,7 @@ static int64_t time_read(struct call *c, const char *name, const char *text)
     int size = snprintf(copy, sizeof(copy), "@%s", text);
     /* The + of a zone becomes a blank if it is not escaped. */
     char *blank = strrchr(copy, ' ');
-    if (blank != NULL && blank > copy + strlen("@2026-02-14"))
+    if (blank != nullptr && blank > copy + strlen("@2026-02-14"))
         *blank = '+';
     if (size < (int)sizeof(copy) && range_read(copy, clock_wall_ms(), &range) == 0 &&
         range.to.kind == POSITION_NONE)
@@ -170,7 +171,7 @@ static int64_t time_read(struct call *c, const char *name, const char *text)
 int64_t argument_time_ms(struct call *c, const char *name)
 {
     const char *text = (const char *)argument_text(c, name).data;
-    return text != NULL ? time_read(c, name, text) : -1;
+    return text != nullptr ? time_read(c, name, text) : -1;
 }
 
 struct position argument_position(struct call *c, const char *name, bool shifts)
@@ -178,7 +179,7 @@ struct position argument_position(struct call *c, const char *name, bool shifts)
     struct slice given = argument_text(c, name);
     const char *text = (const char *)given.data;
     int64_t number;
-    if (text == NULL)
+    if (text == nullptr)
         return (struct position){POSITION_NONE, 0};
     if (names_find_word("oldest, earliest, beginning", given) >= 0)
         return (struct position){POSITION_BEGINNING, 0};
@@ -199,9 +200,9 @@ const struct image_topic *argument_topic(struct call *c)
 {
     struct slice name = argument_text(c, "topic");
     if (slice_is_null(name) || !call_needs(c, ACL_TOPIC, name, ACL_DESCRIBE))
-        return NULL;
+        return nullptr;
     const struct image_topic *topic = image_find_topic(c->img, name);
-    if (topic == NULL)
+    if (topic == nullptr)
         call_fail(c, ERR_UNKNOWN_TOPIC_OR_PARTITION, "There is no topic \"" SLICE_FMT "\".",
                   SLICE_ARG(name));
     return topic;
@@ -210,7 +211,7 @@ const struct image_topic *argument_topic(struct call *c)
 int32_t argument_partition(struct call *c, const struct image_topic *topic)
 {
     int32_t index = argument_number(c, "partition", 0, INT32_MAX);
-    if (index >= 0 && topic == NULL)
+    if (index >= 0 && topic == nullptr)
         call_invalid(c, "\"partition\" needs \"topic\".");
     else if (index >= 0 && index >= topic->partitions_count)
         call_fail(c, ERR_UNKNOWN_TOPIC_OR_PARTITION, "The topic has the partitions 0 to %d.",
@@ -221,7 +222,7 @@ int32_t argument_partition(struct call *c, const struct image_topic *topic)
 int32_t argument_broker(struct call *c)
 {
     int32_t id = argument_number(c, "broker", 0, INT32_MAX);
-    if (id >= 0 && image_find_broker(c->img, id) == NULL)
+    if (id >= 0 && image_find_broker(c->img, id) == nullptr)
         call_check(c, ERR_BROKER_ID_NOT_REGISTERED, SLICE_NULL);
     return id;
 }

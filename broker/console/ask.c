@@ -72,7 +72,7 @@ static void line_free(struct list *link) ON(NET)
 void lines_close(struct lines *l)
 {
     list_splice(&l->idle, &l->busy);
-    for (struct list *link; (link = list_pop_front(&l->idle)) != NULL;)
+    for (struct list *link; (link = list_pop_front(&l->idle)) != nullptr;)
         line_free(link);
 }
 
@@ -87,12 +87,12 @@ void lines_free(struct lines *l)
 
 static struct line *line_take(struct lines *l, int32_t node)
 {
-    struct line *found = NULL;
+    struct line *found = nullptr;
     LIST_FOR_EACH (line, &l->idle, struct line, link)
         if (line->node == node)
             found = line;
-    l->idle_count -= found != NULL;
-    found = found != NULL ? found : mem_zalloc(sizeof(*found));
+    l->idle_count -= found != nullptr;
+    found = found != nullptr ? found : mem_zalloc(sizeof(*found));
     found->node = node;
     list_remove(&found->link);
     list_push_back(&l->busy, &found->link);
@@ -140,12 +140,12 @@ static void remote_send(void *arg)
     thread_assert(&NET);
     struct flight *f = arg;
     const struct console_parts *parts = &f->console->parts;
-    f->line = f->console->stopping ? NULL : line_take(f->console->lines, f->broker->node_id);
-    if (f->line != NULL &&
+    f->line = f->console->stopping ? nullptr : line_take(f->console->lines, f->broker->node_id);
+    if (f->line != nullptr &&
         peers_connect_as_node(parts->peers, parts->thread, f->broker, CLIENT_ID, &f->line->client))
         client_send(f->line->client, API_PROXY, 0, &f->in, f->in.timeout_ms, answered, f);
     else
-        answered(f, -ECANCELED, NULL);
+        answered(f, -ECANCELED, nullptr);
 }
 
 /* --- Quotas --- */
@@ -218,7 +218,7 @@ static void flight_start(struct call *c, const struct api_info *api, const struc
     f->in.frame = slice_of(f->frame.data + FRAME_LENGTH_SIZE, f->frame.size - FRAME_LENGTH_SIZE);
     if (ask->node == c->parts->self->id)
         proxy_start(c->parts->server, &f->in, land, f);
-    else if (f->broker == NULL || f->broker->fenced)
+    else if (f->broker == nullptr || f->broker->fenced)
         land(f, &(struct proxy_response){.error_code = ERR_BROKER_NOT_AVAILABLE});
     else if (f->broker->level < LEVEL_PROXY)
         land(f, &(struct proxy_response){.error_code = ERR_UNSUPPORTED_VERSION});
@@ -241,7 +241,7 @@ static void flight_end(struct call *c, const struct api_info *api, struct ask *a
         (response_header_decode(&r, api->key, version_of(api, ask->in), &correlation_id) != 0 ||
          api->response.decode(&r, version_of(api, ask->in), out) != 0))
         ask->err = ERR_UNKNOWN_SERVER_ERROR;
-    ask->out = ask->err == ERR_NONE ? out : NULL;
+    ask->out = ask->err == ERR_NONE ? out : nullptr;
     if (f->muted_ms > 0)
         mute_add(c, api->key, f->muted_ms);
 }
@@ -250,7 +250,7 @@ void ask_all(struct call *c, int16_t api_key, struct ask *asks, size_t count, in
 {
     if (!call_ok(c) || !login_is_trusted(c, rights_outlast(api_key)) || !mute_wait(c, api_key)) {
         FOR_EACH (ask, asks, count)
-            *ask = (struct ask){ask->node, ask->in, NULL, c->error};
+            *ask = (struct ask){ask->node, ask->in, nullptr, c->error};
         return;
     }
     const struct api_info *api = api_find(api_key);

@@ -98,9 +98,9 @@ bool call_check(struct call *c, int16_t error_code, struct slice message)
 
 bool call_may_all(struct call *c)
 {
-    if (c->parts->access == NULL)
+    if (c->parts->access == nullptr)
         return true;
-    if (c->permits == NULL) {
+    if (c->permits == nullptr) {
         struct principal *who = principal_new(c->user, -1);
         c->permits = permits_new(c->parts->access, who, c->address, false);
         permits_add_groups(c->permits, c->parts->access, c->groups);
@@ -217,7 +217,7 @@ static void text_mend(struct buffer *b)
 static void headers_add(struct call *c) ON(NET)
 {
     answer_header(c->answer, "Cache-Control", "no-store");
-    if (c->header != NULL && (call_ok(c) || !c->download))
+    if (c->header != nullptr && (call_ok(c) || !c->download))
         answer_header(c->answer, c->header, c->header_value);
 }
 

@@ -33,7 +33,7 @@ static struct call *call_new(struct console *console, struct answer *a)
     c->subject = client.subject;
     c->cookies = arena_text(&c->arena, answer_asked(a, "Cookie"));
     c->authorization = arena_text(&c->arena, answer_asked(a, "Authorization"));
-    c->secure = answer_tls(a) != NULL || answer_asked_has(a, "X-Forwarded-Proto", "https");
+    c->secure = answer_tls(a) != nullptr || answer_asked_has(a, "X-Forwarded-Proto", "https");
     c->wants_gzip = answer_asked_has(a, "Accept-Encoding", "gzip");
     c->wants_stream = answer_asked_has(a, "Accept", "application/x-ndjson");
     return c;
@@ -46,11 +46,12 @@ static struct call *call_new(struct console *console, struct answer *a)
 static bool is_welcome(struct call *c)
 {
     const struct answer *a = c->answer;
-    bool local =
-        guard_is_loopback((const char *)c->address.data) && answer_asked(a, "Forwarded") == NULL &&
-        answer_asked(a, "X-Forwarded-For") == NULL && answer_asked(a, "X-Forwarded-Proto") == NULL;
+    bool local = guard_is_loopback((const char *)c->address.data) &&
+                 answer_asked(a, "Forwarded") == nullptr &&
+                 answer_asked(a, "X-Forwarded-For") == nullptr &&
+                 answer_asked(a, "X-Forwarded-Proto") == nullptr;
     const char *refusal = login_refusal(c, local);
-    if (refusal != NULL)
+    if (refusal != nullptr)
         return call_refuse(c, 403, ERR_POLICY_VIOLATION, refusal);
     if (!guard_host_is_ours(answer_asked(a, "Host"), (const char *)c->console->hosts.data))
         return call_refuse(c, 421, ERR_POLICY_VIOLATION,
@@ -65,7 +66,7 @@ static bool route_find(struct call *c)
     FOR_EACH (route, ROUTES, ROUTES_COUNT) {
         c->route = route;
         c->path = url_match(&c->arena, route->pattern, path);
-        if (c->path == NULL)
+        if (c->path == nullptr)
             continue;
         if (strcmp(route->method, answer_method(c->answer)) == 0)
             return true;
@@ -95,14 +96,14 @@ static bool admit(struct call *c)
     if (c->route->changes && c->console->read_only)
         return call_refuse(c, 403, ERR_POLICY_VIOLATION,
                            "This console is read-only: http.console=read.");
-    if ((size > 0 || (type != NULL && c->route->changes)) && !guard_is_json(type))
+    if ((size > 0 || (type != nullptr && c->route->changes)) && !guard_is_json(type))
         return call_refuse(c, 415, ERR_INVALID_REQUEST,
                            "Send JSON, with Content-Type: application/json.");
     if (c->console->calls - c->console->streams >= CALLS_MAX)
         return call_fail(c, ERR_THROTTLING_QUOTA_EXCEEDED, "The console is busy. Try again.");
     /* While a node replays its log, it may have old passwords and old ACLs. */
     c->img = quorum_image(c->parts->quorum);
-    if (c->img != NULL && wiring_is_complete(c->parts->wiring, c->img))
+    if (c->img != nullptr && wiring_is_complete(c->parts->wiring, c->img))
         c->console->joined = true;
     if (!c->console->joined)
         return call_fail(c, ERR_BROKER_NOT_AVAILABLE, "This node has not reached its cluster yet.");
@@ -121,7 +122,7 @@ static void call_done(void *arg)
     thread_assert(&NET);
     struct call *c = arg;
     struct console *console = c->console;
-    pthread_join(c->thread, NULL); /* the thread ends right after posting this */
+    pthread_join(c->thread, nullptr); /* the thread ends right after posting this */
     call_finish(c);
     console->calls--;
 }
@@ -146,7 +147,7 @@ static void call_run(void *arg)
 void console_serve(struct console *console, struct answer *a)
 {
     const struct web_file *file = files_find(answer_path(a));
-    if (file == NULL && strncmp(answer_path(a), PREFIX, strlen(PREFIX)) != 0) {
+    if (file == nullptr && strncmp(answer_path(a), PREFIX, strlen(PREFIX)) != 0) {
         answer_text(a, HTTP_NOTFOUND, "There is no such page.\n");
         return;
     }
@@ -155,7 +156,7 @@ void console_serve(struct console *console, struct answer *a)
     answer_header(a, "Cross-Origin-Resource-Policy", "same-origin");
     answer_header(a, "Referrer-Policy", "same-origin");
     struct call *c = call_new(console, a);
-    if (is_welcome(c) && file != NULL) {
+    if (is_welcome(c) && file != nullptr) {
         files_serve(file, a);
         call_free(c);
         return;
@@ -200,7 +201,7 @@ static void stop_run(void *arg)
 
 void console_stop(struct console *console)
 {
-    if (console == NULL)
+    if (console == nullptr)
         return;
     net_call_wait(console->parts.thread, stop_run, console);
     while (console->calls > 0)

@@ -6,7 +6,7 @@ const struct web_file *files_find(const char *path)
     FOR_EACH (file, WEB_FILES, WEB_FILE_COUNT)
         if (strcmp(file->path, path) == 0)
             return file;
-    return NULL;
+    return nullptr;
 }
 
 void files_serve(const struct web_file *file, struct answer *a)

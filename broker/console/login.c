@@ -57,12 +57,12 @@ const char *login_refusal(const struct call *c, bool local)
 {
     const struct doors *d = &c->console->logins->doors;
     if (doors_offer_login(d, c->subject))
-        return NULL;
+        return nullptr;
     if (d->requires_certificates)
         return "This cluster requires client certificates. The console needs one, too. Use https "
                "in http.listener, with ssl.client.auth and the listener's truststore.";
     if (local || config_number(c->parts->config, CONFIG_HTTP_CONSOLE_OPEN))
-        return NULL;
+        return nullptr;
     return "This cluster has no logins, so the console answers only on its own machine. "
            "Set up SASL, or let everybody in with http.console.open=true.";
 }
@@ -144,7 +144,7 @@ static const struct session *session_of(const struct call *c, struct logins *l) 
     for (struct slice rest = c->cookies, value; cookie_next(c, &rest, &value);)
         if (uuid_from_text(value, &id) == 0)
             return sessions_find(&l->sessions, id, clock_monotonic_ms());
-    return NULL;
+    return nullptr;
 }
 
 static void cookie_check(struct call *c)
@@ -152,7 +152,7 @@ static void cookie_check(struct call *c)
     struct logins *l = c->console->logins;
     mutex_lock(&l->lock);
     const struct session *s = session_of(c, l);
-    c->by_cookie = s != NULL && s->stamp == stamp_of(c->img, slice_from_text(s->user)) &&
+    c->by_cookie = s != nullptr && s->stamp == stamp_of(c->img, slice_from_text(s->user)) &&
                    (!s->with_certificate || !slice_is_null(c->subject));
     if (c->by_cookie) {
         user_set(c, slice_from_text(s->user));
@@ -165,7 +165,7 @@ static void cookie_check(struct call *c)
 
 bool login_is_trusted(struct call *c, bool describes)
 {
-    bool is_open = c->parts->access == NULL && !c->console->logins->doors.has_sasl;
+    bool is_open = c->parts->access == nullptr && !c->console->logins->doors.has_sasl;
     return is_open || !rights_are_old(c->parts->self) || (describes && call_may_all(c)) ||
            call_fail(c, ERR_BROKER_NOT_AVAILABLE, RIGHTS_OLD);
 }
@@ -206,7 +206,7 @@ bool login_lasts(struct call *c)
     struct image *img = quorum_image(c->parts->quorum);
     mutex_lock(&l->lock);
     bool lasts = !c->disconnected && stamp_of(img, c->user) == c->stamp &&
-                 (!c->by_cookie || session_of(c, l) != NULL) &&
+                 (!c->by_cookie || session_of(c, l) != nullptr) &&
                  (c->login_end_ms == 0 || clock_monotonic_ms() < c->login_end_ms);
     mutex_unlock(&l->lock);
     image_unref(img);
@@ -222,9 +222,9 @@ void route_session(struct call *c)
     json_key_text(b, "user", slice_equal(c->user, PRINCIPAL_ANONYMOUS) ? SLICE_NULL : c->user);
     put_bool(b, "login", c->console->logins->doors.has_sasl);
     put_bool(b, "passwords", c->console->logins->doors.has_passwords);
-    put_bool(b, "provider", doors_with_provider(&c->console->logins->doors, c->subject) != NULL);
+    put_bool(b, "provider", doors_with_provider(&c->console->logins->doors, c->subject) != nullptr);
     put_bool(b, "read_only", c->console->read_only);
-    put_bool(b, "acls", c->parts->access != NULL);
+    put_bool(b, "acls", c->parts->access != nullptr);
     put_word(b, "registry",
              (const char *[]){"none", "own", "external"}[schema_home_of(c->parts->services)]);
     json_key_number(b, "node", c->parts->self->id);
@@ -273,13 +273,13 @@ static const struct door *provider_enter(struct call *c, struct provider_login *
     struct logins *l = c->console->logins;
     const struct door *door = doors_with_provider(&l->doors, c->subject);
     *login = (struct provider_login){.redirect = argument_needed(c, "redirect_uri")};
-    if (door == NULL)
+    if (door == nullptr)
         call_invalid(c,
                      "This node has no identity provider for browsers: set http.oidc.client.id.");
     if (l->doors.waiters++ >= DOORS_WAITERS_MAX)
         call_fail(c, ERR_THROTTLING_QUOTA_EXCEEDED, "Too many logins are under way. Try again.");
     l->doors.waiters -= !call_ok(c);
-    return call_ok(c) ? door : NULL;
+    return call_ok(c) ? door : nullptr;
 }
 
 static void provider_leave(struct call *c, struct provider_login *login)
@@ -300,7 +300,7 @@ void route_provider_begin(struct call *c)
     struct provider_login login;
     struct buffer url = {0};
     const struct door *door = provider_enter(c, &login);
-    if (door == NULL)
+    if (door == nullptr)
         return;
     if (provider_begin(sasl_provider(door->sasl), &login, &url)) {
         cookie_set(c, login.ticket, PROVIDER_TICKET_S);
@@ -334,7 +334,7 @@ void route_provider_end(struct call *c)
     struct slice rest = c->cookies, ticket;
     struct provider_login login;
     const struct door *door = provider_enter(c, &login);
-    if (door == NULL)
+    if (door == nullptr)
         return;
     if (cookie_next(c, &rest, &ticket))
         snprintf(login.ticket, sizeof(login.ticket), SLICE_FMT, SLICE_ARG(ticket));
@@ -350,7 +350,7 @@ void route_logout(struct call *c)
     struct logins *l = c->console->logins;
     mutex_lock(&l->lock);
     const struct session *s = session_of(c, l);
-    if (s != NULL)
+    if (s != nullptr)
         sessions_remove(&l->sessions, s);
     mutex_unlock(&l->lock);
     cookie_set(c, "", 0);

@@ -46,7 +46,7 @@ static void cursor_put(struct buffer *b, const struct page_row *row)
 
 struct page page_start(struct call *c, const char *sorts)
 {
-    int sort = sorts != NULL ? argument_choice(c, "sort", sorts) : -1;
+    int sort = sorts != nullptr ? argument_choice(c, "sort", sorts) : -1;
     int32_t limit = argument_number(c, "limit", 1, LIMIT_MAX);
     const struct json *after = argument(c, "after");
     struct page p = {.call = c,
@@ -56,7 +56,7 @@ struct page page_start(struct call *c, const char *sorts)
                      .limit = limit > 0 ? (size_t)limit : LIMIT_USUAL};
     if (p.filter.size > FILTER_MAX)
         call_invalid(c, "\"filter\" may have at most %d bytes.", FILTER_MAX);
-    if (after != NULL)
+    if (after != nullptr)
         cursor_read(&p, after->text);
     return p;
 }
@@ -117,14 +117,14 @@ void page_open(struct page *p)
            compare(&p->all.items[first], &p->after, p) <= 0)
         first++;
     p->count = MIN(total - first, p->limit);
-    p->rows = p->count > 0 ? p->all.items + first : NULL;
+    p->rows = p->count > 0 ? p->all.items + first : nullptr;
     if (b->size == 0)
         json_open(b, '{');
     json_key_number(b, "total", (int64_t)total);
     if (first + p->count < total)
         cursor_put(b, &p->rows[p->count - 1]);
     else
-        put_word(b, "next", NULL);
+        put_word(b, "next", nullptr);
     put_open(b, "items", '[');
 }
 

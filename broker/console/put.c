@@ -17,7 +17,7 @@ void put_open(struct buffer *b, const char *key, char bracket)
 
 void put_word(struct buffer *b, const char *key, const char *text)
 {
-    if (key != NULL)
+    if (key != nullptr)
         json_key(b, key);
     json_text(b, slice_from_text(text));
 }
@@ -30,7 +30,7 @@ void put_bool(struct buffer *b, const char *key, bool value)
 
 void put_count(struct buffer *b, const char *key, int64_t value)
 {
-    if (key != NULL)
+    if (key != nullptr)
         json_key(b, key);
     if (value < 0)
         json_text(b, SLICE_NULL);
@@ -42,7 +42,7 @@ void put_offset(struct buffer *b, const char *key, int64_t offset)
 {
     char text[24];
     snprintf(text, sizeof(text), "%lld", (long long)offset);
-    put_word(b, key, offset >= 0 ? text : NULL);
+    put_word(b, key, offset >= 0 ? text : nullptr);
 }
 
 void put_ids(struct buffer *b, const char *key, const int32_t *ids, int count)
@@ -66,5 +66,5 @@ void put_time(struct buffer *b, const char *key, int64_t ms)
     char text[32];
     bool known = ms >= 0 && ms < YEAR_10000_MS;
     time_text(known ? ms : 0, text);
-    put_word(b, key, known ? text : NULL);
+    put_word(b, key, known ? text : nullptr);
 }

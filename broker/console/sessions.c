@@ -21,7 +21,7 @@ void sessions_remove(struct sessions *s, const struct session *session)
 
 void sessions_add(struct sessions *s, struct session session)
 {
-    const struct session *oldest = NULL;
+    const struct session *oldest = nullptr;
     int count = 0;
     FOR_EACH (one, s->all.items, s->all.count)
         if (strcmp(one->user, session.user) == 0 && count++ == 0)
@@ -38,5 +38,5 @@ const struct session *sessions_find(const struct sessions *s, struct uuid id, in
     FOR_EACH (one, s->all.items, s->all.count)
         if (CRYPTO_memcmp(&one->id, &id, sizeof(id)) == 0 && now_ms < one->end_ms)
             return one;
-    return NULL;
+    return nullptr;
 }

@@ -17,7 +17,7 @@ static int find_one(struct cluster *c, const struct acl *f, struct acls *found)
     struct describe_acls_request in = {f->resource, f->name,      f->pattern,   f->principal,
                                        f->host,     f->operation, f->permission};
     struct describe_acls_response out;
-    int status = cluster_ask(c, NULL, API_DESCRIBE_ACLS, INT16_MAX, &in, &out);
+    int status = cluster_ask(c, nullptr, API_DESCRIBE_ACLS, INT16_MAX, &in, &out);
     if (status != STATUS_DONE)
         return status;
     if (out.error_code != ERR_NONE)
@@ -94,7 +94,7 @@ int acls_create(struct cluster *c, struct acls *given)
         in.creations[in.creations_count++] = (struct create_acls_creation){
             acl->resource, acl->name,      acl->pattern,   acl->principal,
             acl->host,     acl->operation, acl->permission};
-    int status = cluster_ask(c, NULL, API_CREATE_ACLS, INT16_MAX, &in, &out);
+    int status = cluster_ask(c, nullptr, API_CREATE_ACLS, INT16_MAX, &in, &out);
     given->list.count = 0;
     if (status != STATUS_DONE)
         return status;
@@ -146,7 +146,7 @@ int acls_delete(struct cluster *c, const struct acls *filters)
         in.filters[in.filters_count++] = (struct delete_acls_filter){
             acl->resource, acl->name,      acl->pattern,   acl->principal,
             acl->host,     acl->operation, acl->permission};
-    int status = cluster_ask(c, NULL, API_DELETE_ACLS, INT16_MAX, &in, &out);
+    int status = cluster_ask(c, nullptr, API_DELETE_ACLS, INT16_MAX, &in, &out);
     for (int i = 0; status == STATUS_DONE && i < out.filter_results_count; i++) {
         const struct delete_acls_filter_result *r = &out.filter_results[i];
         if (r->error_code != ERR_NONE)
@@ -175,7 +175,7 @@ static int remove_asked(struct cluster *c, const struct args *a, const struct ac
     if (found->list.count == 0)
         return say(STATUS_REFUSED, "there is no such ACL. millrace acl lists them");
     acls_print(c, found);
-    if (arg(a, "yes") == NULL && !say_confirmed("Remove these?"))
+    if (arg(a, "yes") == nullptr && !say_confirmed("Remove these?"))
         return say(STATUS_USAGE, "nothing was removed. Without a terminal, add --yes");
     status = acls_delete(c, found); /* exactly those that were shown */
     if (status == STATUS_DONE && !c->json)

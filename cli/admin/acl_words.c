@@ -48,7 +48,7 @@ int acls_read(struct cluster *c, const struct args *a, struct acls *out)
                                           [ACL_GROUP] = "group",
                                           [ACL_CLUSTER] = "cluster",
                                           [ACL_TRANSACTIONAL_ID] = "transactional-id"};
-    bool prefix = arg(a, "prefix") != NULL;
+    bool prefix = arg(a, "prefix") != nullptr;
     struct acl any = {.resource = ACL_ANY_RESOURCE,
                       .pattern = prefix ? ACL_PREFIXED : ACL_ANY_PATTERN,
                       .operation = ACL_ANY_OPERATION,
@@ -59,7 +59,7 @@ int acls_read(struct cluster *c, const struct args *a, struct acls *out)
     struct acl acl = any;
     for (acl.resource = ACL_TOPIC; acl.resource < ARRAY_COUNT(OPTIONS); acl.resource++) {
         size_t at = 0;
-        for (const char *name; (name = arg_next(a, OPTIONS[acl.resource], &at)) != NULL;) {
+        for (const char *name; (name = arg_next(a, OPTIONS[acl.resource], &at)) != nullptr;) {
             acl.name = acl.resource == ACL_CLUSTER ? ACL_CLUSTER_NAME : slice_from_text(name);
             acl.pattern = prefix && acl.resource != ACL_CLUSTER ? ACL_PREFIXED : ACL_LITERAL;
             if (operations_add(a, acl, out) != STATUS_DONE)

@@ -11,7 +11,7 @@ int numbers_read(struct cluster *c, const char *text, const char *what, int32_t 
     int status = STATUS_DONE;
     *out = arena_need(&c->arena, sizeof(**out) * (strlen(text) + 1));
     *count = 0;
-    if (text[0] == ',' || strstr(text, ",,") != NULL) /* as from a script's empty variable */
+    if (text[0] == ',' || strstr(text, ",,") != nullptr) /* as from a script's empty variable */
         return say(STATUS_USAGE, "a %s is missing in \"%s\"", what, text);
     struct slice rest = slice_from_text(text), entry;
     while (status == STATUS_DONE && names_next(&rest, &entry)) {
@@ -87,7 +87,7 @@ static int mark(struct cluster *c, const struct chosen *all, const char *word, b
     struct slice topic = topic_of(word);
     int32_t *numbers, count;
     const char *colon = strchr(word, ':');
-    if (colon == NULL) {
+    if (colon == nullptr) {
         for (size_t i = 0; i < all->count; i++)
             named[i] = named[i] || slice_equal(all->items[i].topic, topic);
         return STATUS_DONE;
@@ -95,7 +95,7 @@ static int mark(struct cluster *c, const struct chosen *all, const char *word, b
     int status = numbers_read(c, colon + 1, "partition", &numbers, &count);
     FOR_EACH (number, numbers, status == STATUS_DONE ? count : 0) {
         const struct chosen_partition *found = chosen_find(all, topic, *number);
-        if (found == NULL)
+        if (found == nullptr)
             return say(STATUS_USAGE, "topic " SLICE_FMT " has no partition %d", SLICE_ARG(topic),
                        *number);
         named[found - all->items] = true;
@@ -116,7 +116,7 @@ int chosen_read(struct cluster *c, char **words, size_t count, struct chosen *ou
             names[topics++] = topic_of(*word);
     }
     int status =
-        count > 0 ? cluster_topics(c, names, topics, &m) : cluster_metadata(c, NULL, -1, &m);
+        count > 0 ? cluster_topics(c, names, topics, &m) : cluster_metadata(c, nullptr, -1, &m);
     if (status != STATUS_DONE)
         return status;
     take_all(c, &m, out);

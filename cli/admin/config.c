@@ -32,12 +32,12 @@ struct resource {
 static int ask_about(struct cluster *c, int8_t type, struct slice name, int16_t api_key,
                      const void *in, void *out)
 {
-    struct channel *channel = NULL;
+    struct channel *channel = nullptr;
     struct metadata_response m;
     int64_t id;
     int status = STATUS_DONE;
     if ((type == 4 || type == 8) && slice_to_number(name, 0, INT32_MAX, &id) &&
-        (status = cluster_metadata(c, NULL, 0, &m)) == STATUS_DONE)
+        (status = cluster_metadata(c, nullptr, 0, &m)) == STATUS_DONE)
         status = cluster_connect(c, (int32_t)id, &channel);
     return status == STATUS_DONE ? cluster_ask(c, channel, api_key, INT16_MAX, in, out) : status;
 }
@@ -128,7 +128,7 @@ static size_t settings_print(const struct cluster *c, struct describe_configs_re
 int config_print_own(struct cluster *c, struct slice topic)
 {
     struct describe_configs_result result;
-    int status = config_describe(c, 2, topic, NULL, 0, &result);
+    int status = config_describe(c, 2, topic, nullptr, 0, &result);
     if (status == STATUS_DONE && settings_print(c, &result, 1u << SOURCE_TOPIC) == 0)
         puts("It has only default settings. See millrace config get topic NAME --all");
     return status;
@@ -147,7 +147,7 @@ int run_config_get(struct cluster *c, const struct args *a)
         return status;
     if (keys > 0 && result.configs_count < keys)
         return say(STATUS_REFUSED, "there is no such setting");
-    uint32_t hidden = keys > 0 || arg(a, "all") != NULL ? 0 : 1u << SOURCE_DEFAULT;
+    uint32_t hidden = keys > 0 || arg(a, "all") != nullptr ? 0 : 1u << SOURCE_DEFAULT;
     if (settings_print(c, &result, ~hidden) == 0 && !c->json)
         puts("All settings have their default values. --all shows them.");
     return STATUS_DONE;
@@ -161,7 +161,7 @@ bool config_peek(struct cluster *c, int8_t type, struct slice name, struct slice
     struct describe_configs_response out;
     bool told = ask_about(c, type, name, API_DESCRIBE_CONFIGS, &in, &out) == STATUS_DONE &&
                 out.results_count == 1 && out.results->error_code == ERR_NONE;
-    *found = told && out.results->configs_count > 0 ? out.results->configs : NULL;
+    *found = told && out.results->configs_count > 0 ? out.results->configs : nullptr;
     return told;
 }
 
@@ -181,7 +181,8 @@ void config_warn_of_unknown(struct cluster *c, const struct incremental_alter_co
     const struct describe_configs_config *found;
     FOR_EACH (it, r->configs, r->configs_count)
         if (it->config_operation == OPERATION_DELETE &&
-            config_peek(c, r->resource_type, r->resource_name, it->name, &found) && found == NULL)
+            config_peek(c, r->resource_type, r->resource_name, it->name, &found) &&
+            found == nullptr)
             say(STATUS_DONE, "there is no setting " SLICE_FMT " to remove", SLICE_ARG(it->name));
 }
 
@@ -191,7 +192,7 @@ static bool is_undescribed(struct slice key)
     static const char *const PARTS[] = {".replication.throttled.rate", "listener.name.",
                                         "controller.quorum.voters."};
     FOR_EACH (part, PARTS, ARRAY_COUNT(PARTS))
-        if (memmem(key.data, key.size, *part, strlen(*part)) != NULL)
+        if (memmem(key.data, key.size, *part, strlen(*part)) != nullptr)
             return true;
     return false;
 }
@@ -202,11 +203,12 @@ static void warn_of_no_effect(struct cluster *c, const struct incremental_alter_
     const struct describe_configs_config *found;
     struct metadata_response m;
     struct slice broker = r->resource_name;
-    if (broker.size == 0 && cluster_metadata(c, NULL, 0, &m) == STATUS_DONE && m.brokers_count > 0)
+    if (broker.size == 0 && cluster_metadata(c, nullptr, 0, &m) == STATUS_DONE &&
+        m.brokers_count > 0)
         broker = arena_printf(&c->arena, "%d", m.brokers[0].node_id);
     FOR_EACH (it, r->configs, broker.size > 0 ? r->configs_count : 0)
         if (it->config_operation == OPERATION_SET && !is_undescribed(it->name) &&
-            config_peek(c, r->resource_type, broker, it->name, &found) && found == NULL)
+            config_peek(c, r->resource_type, broker, it->name, &found) && found == nullptr)
             say(STATUS_DONE, "brokers have no setting " SLICE_FMT ", so it has no effect",
                 SLICE_ARG(it->name));
 }
@@ -226,14 +228,14 @@ int config_alter(struct cluster *c, struct incremental_alter_configs_resource *r
 /* The words from `from` on are KEY=VALUE, or keys alone. KEY= goes back to the default. */
 static int change(struct cluster *c, const struct args *a, struct resource r, size_t from)
 {
-    bool unset = strcmp(a->command->verb, "unset") == 0, dry = arg(a, "dry-run") != NULL;
+    bool unset = strcmp(a->command->verb, "unset") == 0, dry = arg(a, "dry-run") != nullptr;
     struct incremental_alter_configs_resource all = {
         r.type, r.name,
         .configs = incremental_alter_configs_config_array(&c->arena, (int32_t)a->words.count)};
     for (size_t i = from; i < a->words.count; i++) {
         const char *word = a->words.items[i], *equals = strchr(word, '=');
         struct incremental_alter_configs_config *to = &all.configs[all.configs_count++];
-        if (unset ? equals != NULL : equals == NULL || equals == word)
+        if (unset ? equals != nullptr : equals == nullptr || equals == word)
             return say(STATUS_USAGE,
                        unset ? "\"%s\" is not the name of a setting"
                              : "\"%s\" is not a setting. Write it as key=value",

@@ -37,7 +37,7 @@ static void tell(struct doctor *d, enum doctor_finding finding, const struct cau
     buffer_printf(&d->told, "%-5s ", WORDS[finding]);
     text_show(&d->told, row->text, true);
     buffer_printf(&d->told, "\n");
-    if (hint != NULL)
+    if (hint != nullptr)
         buffer_printf(&d->told, "      %s\n", hint);
     if (d->cluster->json) {
         struct buffer b = {0};
@@ -70,7 +70,7 @@ void doctor_tell(struct doctor *d, enum doctor_finding finding, const char *chec
 
 void doctor_cause(struct doctor *d, const struct cause_row *row)
 {
-    tell(d, FINDING_BAD, row, NULL);
+    tell(d, FINDING_BAD, row, nullptr);
 }
 
 struct verdict doctor_verdict(const struct cluster_status_response *status,
@@ -141,7 +141,7 @@ void doctor_names_tell(struct doctor *d, enum doctor_finding finding, const char
 int doctor_try(struct cluster *c, struct channel **channel, int16_t api_key, const void *in,
                void *out, int64_t timeout_ms)
 {
-    if (*channel == NULL)
+    if (*channel == nullptr)
         return -ENOTCONN;
     int16_t version = channel_version(*channel, api_key, INT16_MAX);
     if (version < 0)
@@ -149,7 +149,7 @@ int doctor_try(struct cluster *c, struct channel **channel, int16_t api_key, con
     int rc = channel_ask(*channel, api_key, version, in, &c->arena, out, timeout_ms);
     if (rc < 0 && rc != -ENOTSUP) {
         channel_close(*channel);
-        *channel = NULL;
+        *channel = nullptr;
     }
     return rc;
 }
@@ -163,7 +163,7 @@ int64_t doctor_wait_ms(const struct doctor *d)
 bool doctor_ask(struct doctor *d, struct cluster_node *node, int16_t api_key, const void *in,
                 void *out)
 {
-    if (node->channel == NULL)
+    if (node->channel == nullptr)
         return false;
     /* A disk that hangs may hold up DescribeLogDirs before any node has reported it. */
     int64_t wait_ms = doctor_wait_ms(d);
@@ -171,7 +171,7 @@ bool doctor_ask(struct doctor *d, struct cluster_node *node, int16_t api_key, co
         wait_ms = MIN(wait_ms, 2 * d->patience_ms);
     int rc = doctor_try(d->cluster, &node->channel, api_key, in, out, wait_ms);
     if (rc < 0 && rc != -ENOTSUP)
-        doctor_tell(d, FINDING_BAD, "answer", NULL, "broker %d did not answer %s: %s", node->id,
+        doctor_tell(d, FINDING_BAD, "answer", nullptr, "broker %d did not answer %s: %s", node->id,
                     api_find(api_key)->name, strerror(-rc));
     return rc == 0;
 }
@@ -232,17 +232,17 @@ static void clocks_compare(struct doctor *d, struct broker_clock *clocks, size_t
             continue;
         apart = true;
         doctor_tell(
-            d, FINDING_BAD, "clock", NULL,
+            d, FINDING_BAD, "clock", nullptr,
             "the time on broker %d is %lld s %s than here: timestamps and retention are affected",
             node->id, (long long)apart_ms / 1000,
             theirs_ms > clock_wall_ms() ? "later" : "earlier");
     }
     size_t unread = d->cluster->nodes.count - *count;
     if (unread > 0)
-        doctor_tell(d, FINDING_NOTE, "clock", NULL, "the clock of %zu broker%s was not checked",
+        doctor_tell(d, FINDING_NOTE, "clock", nullptr, "the clock of %zu broker%s was not checked",
                     unread, unread == 1 ? "" : "s");
     else if (*count > 0 && !apart)
-        doctor_tell(d, FINDING_GOOD, "clock", NULL, "the clocks agree");
+        doctor_tell(d, FINDING_GOOD, "clock", nullptr, "the clocks agree");
 }
 
 static void clocks_check(struct doctor *d)
@@ -258,21 +258,21 @@ void doctor_disk_tell(struct doctor *d, int32_t node_id, const struct describe_l
 {
     char room[24];
     if (dir->error_code == ERR_REPLICA_NOT_AVAILABLE) {
-        doctor_tell(d, FINDING_BAD, "disk", NULL,
+        doctor_tell(d, FINDING_BAD, "disk", nullptr,
                     "broker %d is still loading its logs in " SLICE_FMT, node_id,
                     SLICE_ARG(dir->log_dir));
         return;
     }
     if (dir->error_code != ERR_NONE) {
-        doctor_tell(d, FINDING_BAD, "disk", NULL, "broker %d cannot use " SLICE_FMT ": %s", node_id,
-                    SLICE_ARG(dir->log_dir), error_name(dir->error_code));
+        doctor_tell(d, FINDING_BAD, "disk", nullptr, "broker %d cannot use " SLICE_FMT ": %s",
+                    node_id, SLICE_ARG(dir->log_dir), error_name(dir->error_code));
         return;
     }
     if (dir->total_bytes <= 0)
         return;
     bytes_text(dir->usable_bytes, room);
     int64_t percent = dir->usable_bytes * 100 / dir->total_bytes;
-    doctor_tell(d, percent < DISK_PERCENT ? FINDING_BAD : FINDING_GOOD, "disk", NULL,
+    doctor_tell(d, percent < DISK_PERCENT ? FINDING_BAD : FINDING_GOOD, "disk", nullptr,
                 "broker %d has %s (%lld %%) left in " SLICE_FMT, node_id, room, (long long)percent,
                 SLICE_ARG(dir->log_dir));
 }
@@ -290,7 +290,7 @@ static void disks_check(struct doctor *d)
     struct describe_log_dirs_request in = {0};
     struct describe_log_dirs_response out;
     FOR_EACH (node, d->cluster->nodes.items, d->cluster->nodes.count) {
-        if (node->channel == NULL ||
+        if (node->channel == nullptr ||
             channel_version(node->channel, API_DESCRIBE_LOG_DIRS, INT16_MAX) < 4 ||
             !doctor_ask(d, node, API_DESCRIBE_LOG_DIRS, &in, &out))
             continue;
@@ -320,11 +320,11 @@ static void disks_check(struct doctor *d)
 /* Brokers of one version serve the same requests. */
 static void versions_check(struct doctor *d)
 {
-    const struct cluster_node *first = NULL;
+    const struct cluster_node *first = nullptr;
     FOR_EACH (node, d->cluster->nodes.items, d->cluster->nodes.count) {
-        if (node->channel == NULL)
+        if (node->channel == nullptr)
             continue;
-        first = first != NULL ? first : node;
+        first = first != nullptr ? first : node;
         const struct api_versions_response *a = first->channel->versions;
         const struct api_versions_response *b = node->channel->versions;
         bool same = a->api_keys_count == b->api_keys_count;
@@ -332,7 +332,7 @@ static void versions_check(struct doctor *d)
             same = a->api_keys[i].api_key == b->api_keys[i].api_key &&
                    a->api_keys[i].max_version == b->api_keys[i].max_version;
         if (!same) {
-            doctor_tell(d, FINDING_NOTE, "versions", NULL,
+            doctor_tell(d, FINDING_NOTE, "versions", nullptr,
                         "brokers %d and %d run different versions", first->id, node->id);
             return;
         }
@@ -366,7 +366,7 @@ int run_doctor(struct cluster *c, const struct args *a)
     if (status == STATUS_DONE && !c->json)
         printf(d.bad == 0 ? "Everything looks well.\n" : "Something is wrong: %d.\n", d.bad);
     fflush(stdout);
-    if (status != STATUS_USAGE && arg(a, "bundle") != NULL)
+    if (status != STATUS_USAGE && arg(a, "bundle") != nullptr)
         d.bad += doctor_bundle(&d, &m, arg(a, "bundle")) != STATUS_DONE;
     cluster_stop(c);
     buffer_deinit(&d.told);

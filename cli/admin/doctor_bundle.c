@@ -116,7 +116,7 @@ static void topics_add(struct bundle *b, struct channel **channel,
 
 static void events_add(struct bundle *b, struct channel **channel)
 {
-    bool health = *channel != NULL && channel_version(*channel, API_CLUSTER_STATUS, 0) >= 0;
+    bool health = *channel != nullptr && channel_version(*channel, API_CLUSTER_STATUS, 0) >= 0;
     struct list_events_request in = {.kinds = slice_from_text(health ? KINDS ",health" : KINDS),
                                      .limit = INT32_MAX};
     struct list_events_response out;
@@ -139,15 +139,15 @@ static void events_add(struct bundle *b, struct channel **channel)
  * Errors may quote it. */
 static void print_without_credentials(FILE *file, const char *text)
 {
-    for (const char *url; (url = strstr(text, "://")) != NULL;) {
+    for (const char *url; (url = strstr(text, "://")) != nullptr;) {
         url += 3;
         fwrite(text, 1, (size_t)(url - text), file);
         text = url + strcspn(url, " \n");
         const char *at = memrchr(url, '@', (size_t)(text - url));
         const char *query = memchr(url, '?', (size_t)(text - url));
-        const char *begin = at != NULL ? at : url, *end = query != NULL ? query + 1 : text;
-        fprintf(file, "%s%.*s%s", at != NULL ? "[hidden]" : "",
-                end > begin ? (int)(end - begin) : 0, begin, query != NULL ? "[hidden]" : "");
+        const char *begin = at != nullptr ? at : url, *end = query != nullptr ? query + 1 : text;
+        fprintf(file, "%s%.*s%s", at != nullptr ? "[hidden]" : "",
+                end > begin ? (int)(end - begin) : 0, begin, query != nullptr ? "[hidden]" : "");
     }
     fputs(text, file);
 }
@@ -160,7 +160,7 @@ static int file_write(const char *path, struct slice text)
     if (fd < 0)
         return -errno;
     FILE *file = fdopen(fd, "w");
-    CHECK(file != NULL);
+    CHECK(file != nullptr);
     text_show(&shown, text, true);
     buffer_append(&shown, "", 1);
     print_without_credentials(file, (const char *)shown.data);
@@ -183,7 +183,7 @@ int doctor_bundle(struct doctor *d, const struct metadata_response *m, const cha
     buffer_append_slice(&b.text, buffer_slice(&d->told));
     FOR_EACH (node, c->nodes.items, c->nodes.count) {
         broker_add(&b, node);
-        any = *any != NULL ? any : &node->channel;
+        any = *any != nullptr ? any : &node->channel;
     }
     topics_add(&b, any, m);
     events_add(&b, any);

@@ -40,7 +40,7 @@ static void stuck_check(struct doctor *d)
         /* A group of the consumer protocol takes some heartbeats to rebalance, and keeps reading
          * meanwhile. */
         bool reads = slice_equals_text(*(struct slice *)g->value, "Reconciling");
-        if (map_find(&before, g->key) != NULL)
+        if (map_find(&before, g->key) != nullptr)
             doctor_names_add(reads ? &slow : &stuck, g->key);
     }
     doctor_names_tell(d, FINDING_BAD, "group", &stuck, "groups that are stuck in a rebalance");
@@ -63,7 +63,7 @@ static void restless_check(struct doctor *d)
     int rc = doctor_try(d->cluster, &d->cluster->first, API_LIST_EVENTS, &in, &out,
                         doctor_wait_ms(d) / 2);
     if (rc < 0)
-        doctor_tell(d, d->bad > 0 ? FINDING_NOTE : FINDING_BAD, "answer", NULL,
+        doctor_tell(d, d->bad > 0 ? FINDING_NOTE : FINDING_BAD, "answer", nullptr,
                     "the events of groups were not checked: %s", strerror(-rc));
     FOR_EACH (row, out.events, rc == 0 ? out.events_count : 0) {
         if (slice_equals_text(row->new_value, "joined") ||

@@ -15,8 +15,8 @@ static struct visit *newest(const struct visits *v, struct visit *best)
 {
     FOR_EACH (it, v->all.items, v->all.count) {
         if ((*it)->rc == 0 &&
-            (best == NULL || (slice_equal((*it)->about.cluster_id, best->about.cluster_id) &&
-                              (*it)->status.applied_index > best->status.applied_index)))
+            (best == nullptr || (slice_equal((*it)->about.cluster_id, best->about.cluster_id) &&
+                                 (*it)->status.applied_index > best->status.applied_index)))
             best = *it;
     }
     return best;
@@ -36,20 +36,20 @@ static int bootstrap_visit(struct doctor *d, struct visits *v)
     d->patience_ms =
         setting_number(&c->settings, "socket.connection.setup.timeout.ms", PATIENCE_MS);
     visits_run(v, &c->rules, d->patience_ms);
-    if (newest(v, NULL) == NULL && d->patience_ms < c->rules.connect_ms) {
+    if (newest(v, nullptr) == nullptr && d->patience_ms < c->rules.connect_ms) {
         FOR_EACH (it, v->all.items, v->all.count) /* this machine may be the slow one */
             (*it)->done = (*it)->rc != -ETIMEDOUT;
         visits_run(v, &c->rules, c->rules.connect_ms);
     }
-    struct visit *best = newest(v, NULL);
+    struct visit *best = newest(v, nullptr);
     FOR_EACH (it, v->all.items, v->all.count)
-        if (best == NULL && (*it)->rc == -EACCES)
+        if (best == nullptr && (*it)->rc == -EACCES)
             return STATUS_DENIED;
-    if (best == NULL)
+    if (best == nullptr)
         return STATUS_UNREACHED;
     d->patience_ms += PATIENCE_FACTOR * best->took_us / 1000;
     c->first = best->channel;
-    best->channel = NULL;
+    best->channel = nullptr;
     return STATUS_DONE;
 }
 
@@ -63,15 +63,16 @@ static void bootstrap_tell(struct doctor *d, const struct visits *v, const struc
         if (one->broker >= 0)
             continue;
         if (one->rc < 0)
-            doctor_tell(d, FINDING_BAD, "bootstrap", one->rc == -ETIMEDOUT ? WAITS : NULL,
+            doctor_tell(d, FINDING_BAD, "bootstrap", one->rc == -ETIMEDOUT ? WAITS : nullptr,
                         "%s:%d does not answer: " SLICE_FMT, one->host, one->port,
                         SLICE_ARG(buffer_slice(&one->why)));
-        else if (best != NULL && !is_of_cluster(one, best))
-            doctor_tell(d, FINDING_BAD, "bootstrap", NULL,
+        else if (best != nullptr && !is_of_cluster(one, best))
+            doctor_tell(d, FINDING_BAD, "bootstrap", nullptr,
                         "%s:%d belongs to another cluster than %s:%d", one->host, one->port,
                         best->host, best->port);
         else
-            doctor_tell(d, FINDING_GOOD, "bootstrap", NULL, "%s:%d answers", one->host, one->port);
+            doctor_tell(d, FINDING_GOOD, "bootstrap", nullptr, "%s:%d answers", one->host,
+                        one->port);
     }
 }
 
@@ -90,7 +91,7 @@ static void brokers_visit(struct doctor *d, struct visits *v, const struct visit
 static struct visit *first_replace(struct cluster *c, const struct visits *v, struct visit *first)
 {
     struct visit *best = newest(v, first);
-    struct channel *channel = NULL;
+    struct channel *channel = nullptr;
     struct buffer why = {0};
     if (best != first && channel_open(&c->rules, best->host, best->port, &channel, &why) == 0) {
         channel_close(c->first);
@@ -122,9 +123,9 @@ static void advertised_tell(struct doctor *d, const struct cluster_node *node, s
 static int certificate_days(const struct channel *channel)
 {
     int days = INT32_MAX, seconds;
-    X509 *certificate = channel->ssl != NULL ? SSL_get1_peer_certificate(channel->ssl) : NULL;
-    if (certificate != NULL)
-        ASN1_TIME_diff(&days, &seconds, NULL, X509_get0_notAfter(certificate));
+    X509 *certificate = channel->ssl != nullptr ? SSL_get1_peer_certificate(channel->ssl) : nullptr;
+    if (certificate != nullptr)
+        ASN1_TIME_diff(&days, &seconds, nullptr, X509_get0_notAfter(certificate));
     X509_free(certificate);
     return days;
 }
@@ -158,7 +159,7 @@ static void node_check(struct doctor *d, struct cluster_node *node, struct visit
     if (one->rc < 0) {
         advertised_tell(d, node, buffer_slice(&one->why));
     } else if (!is_of_cluster(one, best)) {
-        doctor_tell(d, FINDING_BAD, "advertised", NULL,
+        doctor_tell(d, FINDING_BAD, "advertised", nullptr,
                     "%s:%d should be broker %d, but belongs to another cluster", node->host,
                     node->port, node->id);
     } else if (answered >= 0 && answered != node->id) {
@@ -170,14 +171,15 @@ static void node_check(struct doctor *d, struct cluster_node *node, struct visit
                     "broker %d is advertised as %s:%d, and so is broker %d", node->id, node->host,
                     node->port, other);
     } else {
-        doctor_tell(d, FINDING_GOOD, "advertised", NULL, "broker %d answers at %s:%d, in %.1f ms",
-                    node->id, node->host, node->port, (double)one->took_us / 1000);
+        doctor_tell(d, FINDING_GOOD, "advertised", nullptr,
+                    "broker %d answers at %s:%d, in %.1f ms", node->id, node->host, node->port,
+                    (double)one->took_us / 1000);
         node->channel = one->channel;
-        one->channel = NULL;
+        one->channel = nullptr;
     }
-    int days = node->channel != NULL ? certificate_days(node->channel) : INT32_MAX;
+    int days = node->channel != nullptr ? certificate_days(node->channel) : INT32_MAX;
     if (days < CERTIFICATE_DAYS)
-        doctor_tell(d, FINDING_BAD, "certificate", NULL,
+        doctor_tell(d, FINDING_BAD, "certificate", nullptr,
                     "the certificate of broker %d is valid for %d more days", node->id, days);
 }
 
@@ -195,7 +197,7 @@ static void loading_tell(struct doctor *d, struct visit *one)
 {
     struct describe_log_dirs_request in = {0};
     struct describe_log_dirs_response out;
-    if (one->channel == NULL || one->status.node_id != one->broker ||
+    if (one->channel == nullptr || one->status.node_id != one->broker ||
         doctor_try(d->cluster, &one->channel, API_DESCRIBE_LOG_DIRS, &in, &out, d->patience_ms) < 0)
         return;
     FOR_EACH (dir, out.results, out.results_count)
@@ -256,7 +258,7 @@ static int verdict_check(struct doctor *d, const struct metadata_response *m)
     struct cluster_status_response out;
     cluster_status_response_init(&out);
     int status = channel_version(c->first, API_CLUSTER_STATUS, 0) >= 0
-                     ? cluster_ask(c, NULL, API_CLUSTER_STATUS, 0, &in, &out)
+                     ? cluster_ask(c, nullptr, API_CLUSTER_STATUS, 0, &in, &out)
                      : STATUS_DONE;
     if (status != STATUS_DONE && !c->first->behind_proxy)
         return status;
@@ -267,18 +269,18 @@ static int verdict_check(struct doctor *d, const struct metadata_response *m)
         if (slice_equals_text(row->kind, "voter"))
             doctor_cause(d, row);
     if (c->first->behind_proxy)
-        doctor_tell(d, FINDING_NOTE, "proxy", NULL, "the nodes' own troubles were not checked: %s",
-                    channel_error(-ENOTSUP));
+        doctor_tell(d, FINDING_NOTE, "proxy", nullptr,
+                    "the nodes' own troubles were not checked: %s", channel_error(-ENOTSUP));
     return STATUS_DONE;
 }
 
 static int brokers_check(struct doctor *d, struct visits *v, struct metadata_response *m)
 {
     struct cluster *c = d->cluster;
-    struct visit *best = newest(v, NULL);
+    struct visit *best = newest(v, nullptr);
     brokers_visit(d, v, best);
     best = first_replace(c, v, best);
-    int status = cluster_metadata(c, NULL, -1, m);
+    int status = cluster_metadata(c, nullptr, -1, m);
     if (status == STATUS_DONE)
         status = verdict_check(d, m);
     bootstrap_tell(d, v, best);
@@ -305,7 +307,7 @@ int doctor_nodes(struct doctor *d, struct metadata_response *m)
     if (status == STATUS_DONE)
         status = brokers_check(d, &v, m);
     else
-        bootstrap_tell(d, &v, NULL);
+        bootstrap_tell(d, &v, nullptr);
     visits_deinit(&v);
     return status;
 }

@@ -8,10 +8,10 @@ int doctor_quorum(struct doctor *d)
         .topic_name = SLICE("__cluster_metadata"), .partitions = &partition, .partitions_count = 1};
     struct describe_quorum_request in = {.topics = &topic, .topics_count = 1};
     struct describe_quorum_response out;
-    struct channel *channel = NULL;
+    struct channel *channel = nullptr;
     FOR_EACH (node, d->cluster->nodes.items, d->cluster->nodes.count)
-        channel = channel != NULL ? channel : node->channel;
-    if (d->cluster->nodes.count < 2 || channel == NULL ||
+        channel = channel != nullptr ? channel : node->channel;
+    if (d->cluster->nodes.count < 2 || channel == nullptr ||
         channel_version(channel, API_DESCRIBE_QUORUM, INT16_MAX) < 0)
         return STATUS_DONE;
     int status = cluster_ask(d->cluster, channel, API_DESCRIBE_QUORUM, INT16_MAX, &in, &out);

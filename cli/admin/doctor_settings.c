@@ -32,7 +32,7 @@ static const struct describe_configs_config *config_ask(struct doctor *d, struct
     struct describe_configs_response out;
     if (!doctor_ask(d, node, API_DESCRIBE_CONFIGS, &in, &out) || out.results_count != 1 ||
         out.results->configs_count != 1)
-        return NULL;
+        return nullptr;
     return out.results->configs;
 }
 
@@ -48,11 +48,11 @@ static void key_check(struct doctor *d, struct slice key, bool expects_default)
                 "with `kafka-configs --entity-type brokers --entity-default`, or give the brokers "
                 "the same value."};
     FOR_EACH (node, d->cluster->nodes.items, d->cluster->nodes.count) {
-        if (node->channel == NULL || channel_version(node->channel, API_CLUSTER_STATUS, 0) < 0)
+        if (node->channel == nullptr || channel_version(node->channel, API_CLUSTER_STATUS, 0) < 0)
             continue;
         struct slice id = arena_printf(arena, "%d", node->id);
         const struct describe_configs_config *config = config_ask(d, node, id, key);
-        if (config == NULL) {
+        if (config == nullptr) {
             doctor_names_add(&unread, id);
             continue;
         }

@@ -20,7 +20,7 @@ static void facts_take(struct topic_facts *facts, struct slice name, struct slic
     char digits[24];
     snprintf(digits, sizeof(digits), SLICE_FMT, SLICE_ARG(value));
     if (slice_equals_text(name, "min.insync.replicas") && value.size > 0)
-        facts->minimum = (int)strtol(digits, NULL, 10);
+        facts->minimum = (int)strtol(digits, nullptr, 10);
     facts->unfinished_marks +=
         (slice_equals_text(name, "max.message.bytes") && slice_equals_text(value, "0")) ||
         (slice_equals_text(name, UNFINISHED_SETTING) && slice_equals_text(value, UNFINISHED_VALUE));
@@ -45,11 +45,11 @@ static int facts_ask(struct doctor *d, const struct metadata_response *m, struct
         map_put(&by_name, m->topics[i].name, &facts[i]);
     }
     int status = m->topics_count > 0
-                     ? cluster_ask(c, NULL, API_DESCRIBE_CONFIGS, INT16_MAX, &in, &out)
+                     ? cluster_ask(c, nullptr, API_DESCRIBE_CONFIGS, INT16_MAX, &in, &out)
                      : STATUS_DONE;
     for (int32_t i = 0; status == STATUS_DONE && i < out.results_count; i++) {
         struct topic_facts *of_topic = map_find(&by_name, out.results[i].resource_name);
-        if (of_topic == NULL)
+        if (of_topic == nullptr)
             continue;
         of_topic->is_read = out.results[i].error_code == ERR_NONE;
         FOR_EACH (it, out.results[i].configs, out.results[i].configs_count)
@@ -139,7 +139,7 @@ int doctor_topics(struct doctor *d, const struct metadata_response *m)
         well = well && kind > BEHIND;
     }
     if (status == STATUS_DONE && m->topics_count > 0 && well)
-        doctor_tell(d, FINDING_GOOD, "isr", NULL, "all partitions of %d topic%s are in sync",
+        doctor_tell(d, FINDING_GOOD, "isr", nullptr, "all partitions of %d topic%s are in sync",
                     m->topics_count, m->topics_count == 1 ? "" : "s");
     for (int i = 0; i < KINDS; i++)
         doctor_names_tell(d, TEXTS[i].finding, TEXTS[i].check, &names[i], TEXTS[i].what);

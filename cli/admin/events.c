@@ -68,7 +68,7 @@ static int question_read(struct cluster *c, const struct args *a, struct list_ev
     size_t at = 0;
     FOR_EACH (resource, RESOURCES, ARRAY_COUNT(RESOURCES)) {
         at = 0;
-        for (const char *name; (name = arg_next(a, *resource, &at)) != NULL;) {
+        for (const char *name; (name = arg_next(a, *resource, &at)) != nullptr;) {
             if (in->resource.size > 0)
                 return say(STATUS_USAGE, "name only one topic, group or broker");
             in->resource = slice_from_text(*resource);
@@ -76,9 +76,9 @@ static int question_read(struct cluster *c, const struct args *a, struct list_ev
         }
     }
     at = 0;
-    for (const char *kind; (kind = arg_next(a, "kind", &at)) != NULL;)
+    for (const char *kind; (kind = arg_next(a, "kind", &at)) != nullptr;)
         in->kinds = arena_printf(&c->arena, SLICE_FMT ",%s", SLICE_ARG(in->kinds), kind);
-    return arg(a, "since") != NULL ? since_read(arg(a, "since"), &in->since_ms) : STATUS_DONE;
+    return arg(a, "since") != nullptr ? since_read(arg(a, "since"), &in->since_ms) : STATUS_DONE;
 }
 
 static int refusal_of(const struct list_events_response *out)
@@ -99,7 +99,7 @@ static int past_print(struct cluster *c, struct list_events_request in, int64_t 
     do {
         in.cursor = out.older;
         in.limit = (int32_t)MAX(MIN(count - (int64_t)rows.count, PAGE), 1);
-        status = cluster_ask(c, NULL, API_LIST_EVENTS, 0, &in, &out);
+        status = cluster_ask(c, nullptr, API_LIST_EVENTS, 0, &in, &out);
         if (status != STATUS_DONE || (status = refusal_of(&out)) != STATUS_DONE)
             break;
         if (in.cursor.size == 0)
@@ -118,12 +118,12 @@ static bool news_ask(struct cluster *c, const struct list_events_request *in,
                      struct list_events_response *out)
 {
     struct metadata_response brokers;
-    if (!cluster_metadata_again(c, NULL, 0, &brokers))
+    if (!cluster_metadata_again(c, nullptr, 0, &brokers))
         return false;
     if (channel_ask(c->first, API_LIST_EVENTS, 0, in, &c->arena, out, ANSWER_MS) == 0)
         return out->error_code != ERR_BROKER_NOT_AVAILABLE;
     channel_close(c->first);
-    c->first = NULL;
+    c->first = nullptr;
     return false;
 }
 
@@ -131,7 +131,7 @@ static int follow(struct cluster *c, struct list_events_request in, struct slice
 {
     struct metadata_response brokers;
     char *cursor = slice_to_text(newer);
-    int status = cluster_metadata(c, NULL, 0, &brokers), failures = 0;
+    int status = cluster_metadata(c, nullptr, 0, &brokers), failures = 0;
     in.limit = PAGE;
     while (status == STATUS_DONE && fflush(stdout) == 0) {
         struct arena kept = cluster_scratch(c);
@@ -158,7 +158,7 @@ int run_events(struct cluster *c, const struct args *a)
 {
     struct list_events_request in = {0};
     struct list_events_response first = {0};
-    int64_t count = arg(a, "since") != NULL ? INT32_MAX : COUNT_DEFAULT;
+    int64_t count = arg(a, "since") != nullptr ? INT32_MAX : COUNT_DEFAULT;
     int status = question_read(c, a, &in);
     if (status == STATUS_DONE)
         status = arg_number(a, "count", 0, INT32_MAX, &count);
@@ -170,7 +170,7 @@ int run_events(struct cluster *c, const struct args *a)
         return status;
     FOR_EACH (id, first.unavailable, first.unavailable_count)
         say(STATUS_DONE, "node %d did not answer, so what only it has recorded is missing", *id);
-    if (arg(a, "follow") != NULL)
+    if (arg(a, "follow") != nullptr)
         return follow(c, in, first.newer);
     if (first.events_count == 0 && !c->json)
         puts("No such event is recorded. --follow waits for new ones.");

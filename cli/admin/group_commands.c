@@ -37,13 +37,13 @@ static int list_node(struct cluster *c, int32_t node, const char *text, struct t
     if (status != STATUS_DONE)
         return status;
     FOR_EACH (it, out.groups, out.groups_count) {
-        if (memmem(it->group_id.data, it->group_id.size, text, strlen(text)) == NULL)
+        if (memmem(it->group_id.data, it->group_id.size, text, strlen(text)) == nullptr)
             continue;
-        if (t == NULL)
+        if (t == nullptr)
             line_print(it->group_id);
         else if (c->json)
             list_json(it, node);
-        if (t == NULL || c->json)
+        if (t == nullptr || c->json)
             continue;
         table_add_text(t, it->group_id);
         table_add_text(t, it->group_state);
@@ -57,12 +57,12 @@ int run_group_list(struct cluster *c, const struct args *a)
 {
     const char *text = a->words.count > 0 ? a->words.items[0] : "";
     struct table t = {.heads = "GROUP|STATE|TYPE|>COORDINATOR"};
-    bool names = arg(a, "names") != NULL;
+    bool names = arg(a, "names") != nullptr;
     struct metadata_response m;
-    int status = cluster_metadata(c, NULL, 0, &m);
+    int status = cluster_metadata(c, nullptr, 0, &m);
     /* A broker that does not answer hides its groups, but not those of the others. */
     for (int32_t i = 0; status == STATUS_DONE && i < m.brokers_count; i++) {
-        int one = list_node(c, m.brokers[i].node_id, text, names ? NULL : &t);
+        int one = list_node(c, m.brokers[i].node_id, text, names ? nullptr : &t);
         status = MAX(status, one);
     }
     if (!c->json && t.cells.count > 0)
@@ -115,7 +115,7 @@ static void describe_json(const struct group *g)
         json_key_known(&b, "end", p->end);
         json_key_known(&b, "lag", lag_of(p));
         json_key_known(&b, "records_without_commit", unread_of(p));
-        json_key_text(&b, "member", p->member != NULL ? p->member->id : SLICE_NULL);
+        json_key_text(&b, "member", p->member != nullptr ? p->member->id : SLICE_NULL);
         json_close(&b, '}');
     }
     json_close(&b, ']');
@@ -168,8 +168,8 @@ static void describe_text(const struct group *g)
         table_add_known(&t, p->committed);
         table_add_known(&t, p->end);
         table_add_known(&t, lag_of(p));
-        table_add_text(&t, p->member != NULL ? p->member->client : SLICE("-"));
-        table_add_text(&t, p->member != NULL ? p->member->host : SLICE("-"));
+        table_add_text(&t, p->member != nullptr ? p->member->client : SLICE("-"));
+        table_add_text(&t, p->member != nullptr ? p->member->host : SLICE("-"));
     }
     if (g->parts.count > 0)
         table_print(&t);
@@ -238,7 +238,7 @@ int run_group_delete(struct cluster *c, const struct args *a)
     FOR_EACH (name, a->words.items, a->words.count)
         if (a->words.count > 1 && (status = deletable_check(c, *name)) != STATUS_DONE)
             return status;
-    if (arg(a, "yes") == NULL &&
+    if (arg(a, "yes") == nullptr &&
         !say_confirmed("Delete %s%s with the committed offsets?", a->words.items[0],
                        a->words.count > 1 ? " and the others" : ""))
         return say(STATUS_USAGE, "nothing was deleted. Without a terminal, add --yes");

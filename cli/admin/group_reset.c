@@ -26,10 +26,10 @@ static int choose(struct cluster *c, const struct args *a, struct group *old, st
     size_t at = 0;
     int status = STATUS_DONE;
     *out = (struct group){.id = old->id};
-    while (status == STATUS_DONE && (topic = arg_next(a, "topic", &at)) != NULL)
+    while (status == STATUS_DONE && (topic = arg_next(a, "topic", &at)) != nullptr)
         status = group_add_named(c, out, topic);
     FOR_EACH (p, old->parts.items, old->parts.count)
-        if (arg(a, "topic") == NULL)
+        if (arg(a, "topic") == nullptr)
             group_part(out, p->topic, p->partition);
     if (status == STATUS_DONE && out->parts.count == 0)
         return say(STATUS_USAGE, "the group has no committed offsets: name a --topic");
@@ -46,20 +46,20 @@ static int plan(struct cluster *c, const struct args *a, struct group *old,
     int status = arg_number(a, "shift", -INT64_MAX, INT64_MAX, &shift);
     if (status != STATUS_DONE)
         return status;
-    if (to != NULL && arg(a, "shift") != NULL)
+    if (to != nullptr && arg(a, "shift") != nullptr)
         return say(STATUS_USAGE, "give either --to or --shift, not both");
-    if (to == NULL && arg(a, "shift") == NULL)
+    if (to == nullptr && arg(a, "shift") == nullptr)
         return say(
             STATUS_USAGE,
             "the new position is missing. Add --to beginning, end, OFFSET or @TIME, or --shift "
             "COUNT");
-    if (to != NULL && (range_read(to, clock_wall_ms(), &range) < 0 ||
-                       range.to.kind != POSITION_NONE || range.from.kind == POSITION_STORED))
+    if (to != nullptr && (range_read(to, clock_wall_ms(), &range) < 0 ||
+                          range.to.kind != POSITION_NONE || range.from.kind == POSITION_STORED))
         return say(STATUS_USAGE, "\"%s\" is not a position in a partition", to);
     for (size_t i = 0; i < chosen->parts.count; i++)
         places[i] = (struct place){.topic = chosen->parts.items[i].topic,
                                    .partition = chosen->parts.items[i].partition};
-    if (to != NULL)
+    if (to != nullptr)
         return offsets_resolve(c, places, chosen->parts.count, range.from, 0);
     /* Each partition has its own new offset, which has to lie between its ends. */
     for (size_t i = 0; i < chosen->parts.count && status == STATUS_DONE; i++) {
@@ -109,11 +109,11 @@ int group_commit_for(struct cluster *c, struct slice group, const struct place *
                                        .member_id = slice_from_text(""),
                                        .retention_time_ms = retention_ms};
     struct offset_commit_response out;
-    struct offset_commit_topic *topic = NULL;
+    struct offset_commit_topic *topic = nullptr;
     struct channel *channel;
     in.topics = offset_commit_topic_array(&c->arena, (int32_t)count);
     FOR_EACH (place, places, count) {
-        if (topic == NULL || !slice_equal(topic->name, place->topic)) {
+        if (topic == nullptr || !slice_equal(topic->name, place->topic)) {
             topic = &in.topics[in.topics_count++];
             topic->name = place->topic;
             topic->partitions = offset_commit_partition_array(&c->arena, (int32_t)count);
@@ -155,14 +155,14 @@ static int reset(struct cluster *c, const struct args *a, struct group *old,
     if (status != STATUS_DONE)
         return status;
     show(c, old, chosen, places);
-    bool dry = arg(a, "dry-run") != NULL;
+    bool dry = arg(a, "dry-run") != nullptr;
     if (old->members_count > 0) /* people look at the plan before they stop the members */
         return say(dry ? STATUS_DONE : STATUS_REFUSED,
                    "nothing was changed: the group has %d %s first", old->members_count,
                    old->members_count == 1 ? "member. Stop it" : "members. Stop them");
     if (dry)
         return STATUS_DONE;
-    if (arg(a, "yes") == NULL && !say_confirmed("Move the offsets?"))
+    if (arg(a, "yes") == nullptr && !say_confirmed("Move the offsets?"))
         return say(STATUS_USAGE, "nothing was changed. Without a terminal, add --yes");
     return is_of_queue(a) ? queue_starts_set(c, old->id, places, count)
                           : group_commit(c, old->id, places, count);
@@ -174,7 +174,7 @@ static int old_read(struct cluster *c, const struct args *a, struct group *old)
     struct slice id = slice_from_text(a->words.items[0]);
     if (is_of_queue(a))
         return queue_starts_read(c, id, old);
-    if (arg(a, "topic") == NULL)
+    if (arg(a, "topic") == nullptr)
         return group_read(c, id, old);
     return group_look(c, id, old);
 }

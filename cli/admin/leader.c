@@ -60,7 +60,7 @@ static int results_print(const struct cluster *c, const struct elect_leaders_res
 
 int run_leader_elect(struct cluster *c, const struct args *a)
 {
-    bool unclean = arg(a, "unclean") != NULL;
+    bool unclean = arg(a, "unclean") != nullptr;
     struct elect_leaders_request in = {.election_type = unclean ? UNCLEAN : PREFERRED,
                                        .timeout_ms = TIMEOUT_MS};
     struct elect_leaders_response out;
@@ -77,6 +77,6 @@ int run_leader_elect(struct cluster *c, const struct args *a)
         topics_fill(c, &chosen, &in);
     else
         in.topic_partitions_count = -1; /* all */
-    status = cluster_ask(c, NULL, API_ELECT_LEADERS, INT16_MAX, &in, &out);
+    status = cluster_ask(c, nullptr, API_ELECT_LEADERS, INT16_MAX, &in, &out);
     return status == STATUS_DONE ? results_print(c, &out) : status;
 }

@@ -37,7 +37,7 @@ static int moves_ask(struct cluster *c, const struct chosen *chosen, struct move
     struct list_partition_reassignments_request in = {.timeout_ms = TIMEOUT_MS, .topics_count = -1};
     struct list_partition_reassignments_response all;
     size_t count = 1;
-    int status = cluster_ask(c, NULL, API_LIST_PARTITION_REASSIGNMENTS, INT16_MAX, &in, &all);
+    int status = cluster_ask(c, nullptr, API_LIST_PARTITION_REASSIGNMENTS, INT16_MAX, &in, &all);
     *out = (struct moves){0};
     if (status != STATUS_DONE)
         return status;
@@ -49,7 +49,7 @@ static int moves_ask(struct cluster *c, const struct chosen *chosen, struct move
     FOR_EACH (topic, all.topics, all.topics_count)
         FOR_EACH (p, topic->partitions, topic->partitions_count) {
             struct move one = {chosen_find(chosen, topic->name, p->partition_index), p};
-            if (one.chosen != NULL)
+            if (one.chosen != nullptr)
                 out->items[out->count++] = one;
             else
                 out->others++;
@@ -109,7 +109,7 @@ int move_await_brokers(struct cluster *c)
 {
     struct list_partition_reassignments_request no_topic = {.timeout_ms = TIMEOUT_MS};
     struct list_partition_reassignments_response out;
-    return cluster_ask(c, NULL, API_LIST_PARTITION_REASSIGNMENTS, INT16_MAX, &no_topic, &out);
+    return cluster_ask(c, nullptr, API_LIST_PARTITION_REASSIGNMENTS, INT16_MAX, &no_topic, &out);
 }
 
 /* The throttle stays while any partition moves, because the brokers' rates are for all of them. */
@@ -138,7 +138,7 @@ static int await(struct cluster *c, const struct args *a, const struct chosen *c
         status = move_await_brokers(c);
     if (status == STATUS_DONE && !c->json)
         puts(moves.others == 0 ? "no partitions are moving" : "only other partitions are moving");
-    bool keeps = moves.others > 0 || arg(a, "keep-throttle") != NULL;
+    bool keeps = moves.others > 0 || arg(a, "keep-throttle") != nullptr;
     return status == STATUS_DONE && !keeps ? throttle_remove(c) : status;
 }
 
@@ -180,7 +180,7 @@ static int submit(struct cluster *c, const struct move_plan *plan, const char *d
     struct alter_partition_reassignments_request in = question(c, plan);
     struct alter_partition_reassignments_response out;
     size_t count = 0;
-    int status = cluster_ask(c, NULL, API_ALTER_PARTITION_REASSIGNMENTS, INT16_MAX, &in, &out);
+    int status = cluster_ask(c, nullptr, API_ALTER_PARTITION_REASSIGNMENTS, INT16_MAX, &in, &out);
     if (status != STATUS_DONE)
         return status;
     if (out.error_code != ERR_NONE)
@@ -231,7 +231,7 @@ static int folders_choose(struct cluster *c, const struct move_plan *plan)
     int status = STATUS_DONE;
     for (size_t i = 0; i < plan->chosen.count; i++) {
         const struct target *t = &plan->targets[i];
-        for (int32_t k = 0; t->log_dirs != NULL && k < t->count && status == STATUS_DONE; k++)
+        for (int32_t k = 0; t->log_dirs != nullptr && k < t->count && status == STATUS_DONE; k++)
             if (!slice_equals_text(t->log_dirs[k], "any"))
                 status = folder_choose(c, &plan->chosen.items[i], t->replicas[k], t->log_dirs[k]);
     }
@@ -240,8 +240,8 @@ static int folders_choose(struct cluster *c, const struct move_plan *plan)
 
 static struct slice folders_text(struct cluster *c, const struct target *t)
 {
-    struct slice text = t->log_dirs != NULL ? t->log_dirs[0] : SLICE("any");
-    for (int32_t k = 1; t->log_dirs != NULL && k < t->count; k++)
+    struct slice text = t->log_dirs != nullptr ? t->log_dirs[0] : SLICE("any");
+    for (int32_t k = 1; t->log_dirs != nullptr && k < t->count; k++)
         text = arena_printf(&c->arena, SLICE_FMT "," SLICE_FMT, SLICE_ARG(text),
                             SLICE_ARG(t->log_dirs[k]));
     return text;
@@ -294,12 +294,12 @@ int run_move_start(struct cluster *c, const struct args *a)
     if (rate > 0 && plan_names_folders(&plan))
         say(STATUS_DONE, "--throttle has no effect on moves between the disks of a broker. Set "
                          "replica.alter.log.dirs.io.max.bytes.per.second for those");
-    if (arg(a, "wait") != NULL && plan_names_folders(&plan))
+    if (arg(a, "wait") != nullptr && plan_names_folders(&plan))
         say(STATUS_DONE,
             "--wait does not wait for moves between the disks of a broker. Such a move "
             "has ended when the old log folder no longer has the replica");
     plan_print(c, &plan);
-    if (arg(a, "dry-run") != NULL)
+    if (arg(a, "dry-run") != nullptr)
         return STATUS_DONE;
     status = args_confirm(a, "Move %zu partition%s?", plan.chosen.count, plural(plan.chosen.count));
     if (status == STATUS_DONE && rate > 0)
@@ -309,7 +309,7 @@ int run_move_start(struct cluster *c, const struct args *a)
     status = submit(c, &plan, "started");
     if (status == STATUS_DONE)
         status = folders_choose(c, &plan);
-    if (status == STATUS_DONE && arg(a, "wait") != NULL)
+    if (status == STATUS_DONE && arg(a, "wait") != nullptr)
         return await(c, a, &plan.chosen);
     if (rate > 0)
         say(STATUS_DONE, "the throttle stays until you run millrace move wait");
@@ -335,6 +335,6 @@ int run_move_cancel(struct cluster *c, const struct args *a)
     status = args_confirm(a, "Cancel %zu move%s?", moves.count, plural(moves.count));
     if (status == STATUS_DONE)
         status = submit(c, &plan, "canceled");
-    bool keeps = moves.others > 0 || arg(a, "keep-throttle") != NULL;
+    bool keeps = moves.others > 0 || arg(a, "keep-throttle") != nullptr;
     return status == STATUS_DONE && !keeps ? throttle_remove(c) : status;
 }

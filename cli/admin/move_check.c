@@ -12,7 +12,7 @@ static struct describe_log_dirs_response folders_ask(struct cluster *c, int32_t 
     struct describe_log_dirs_request in = {.topics = &none, .topics_count = with_sizes ? -1 : 0};
     struct describe_log_dirs_response out = {0};
     struct cluster_node *node = cluster_node(c, id);
-    if (node == NULL || !cluster_stream(c, node))
+    if (node == nullptr || !cluster_stream(c, node))
         return out;
     int16_t version = channel_version(node->stream, API_DESCRIBE_LOG_DIRS, INT16_MAX);
     if (version < 0 || channel_ask(node->stream, API_DESCRIBE_LOG_DIRS, version, &in, &c->arena,
@@ -27,12 +27,12 @@ static const char *folder_problem(const struct describe_log_dirs_response *all, 
 {
     bool any = slice_equals_text(path, "any");
     if (all->results_count <= 0)
-        return any ? NULL : "does not list its log folders";
+        return any ? nullptr : "does not list its log folders";
     FOR_EACH (it, all->results, all->results_count) {
         if (any && !it->is_cordoned)
-            return NULL;
+            return nullptr;
         if (slice_equal(it->log_dir, path) && it->error_code == ERR_NONE)
-            return it->is_cordoned ? "has cordoned that log folder (cordoned.log.dirs)" : NULL;
+            return it->is_cordoned ? "has cordoned that log folder (cordoned.log.dirs)" : nullptr;
     }
     return any ? "has only cordoned log folders" : "has no usable log folder of that name";
 }
@@ -42,8 +42,8 @@ static struct slice folder_wanted(const struct move_plan *plan, struct slice top
                                   int32_t partition, int32_t broker)
 {
     const struct chosen_partition *it = chosen_find(&plan->chosen, topic, partition);
-    const struct target *t = it != NULL ? &plan->targets[it - plan->chosen.items] : NULL;
-    for (int32_t k = 0; t != NULL && t->log_dirs != NULL && k < t->count; k++)
+    const struct target *t = it != nullptr ? &plan->targets[it - plan->chosen.items] : nullptr;
+    for (int32_t k = 0; t != nullptr && t->log_dirs != nullptr && k < t->count; k++)
         if (t->replicas[k] == broker && !slice_equals_text(t->log_dirs[k], "any"))
             return t->log_dirs[k];
     return SLICE_NULL;
@@ -80,7 +80,7 @@ static void room_warn(const struct move_plan *plan, int32_t broker,
 bool plan_names_folders(const struct move_plan *plan)
 {
     FOR_EACH (t, plan->targets, plan->chosen.count)
-        FOR_EACH (path, t->log_dirs, t->log_dirs != NULL ? t->count : 0)
+        FOR_EACH (path, t->log_dirs, t->log_dirs != nullptr ? t->count : 0)
             if (!slice_equals_text(*path, "any"))
                 return true;
     return false;
@@ -102,11 +102,11 @@ static int replicas_check(struct cluster *c, const struct move_plan *plan,
             const char *problem = "is not in the cluster";
             for (int32_t b = 0; b < all->brokers_count; b++)
                 if (all->brokers[b].broker_id == t->replicas[k])
-                    problem = folder_problem(&folders[b],
-                                             t->log_dirs != NULL ? t->log_dirs[k] : SLICE("any"));
+                    problem = folder_problem(&folders[b], t->log_dirs != nullptr ? t->log_dirs[k]
+                                                                                 : SLICE("any"));
             if (ids_contain(t->replicas, k, t->replicas[k]))
                 problem = "is named twice";
-            if (problem != NULL)
+            if (problem != nullptr)
                 status = say_refused(ERR_INVALID_REPLICA_ASSIGNMENT, SLICE_NULL,
                                      "nothing was changed: " SLICE_FMT "-%d: broker %d %s",
                                      SLICE_ARG(it->topic), it->p->partition_index, t->replicas[k],
@@ -125,7 +125,7 @@ int plan_check(struct cluster *c, const struct move_plan *plan)
     describe_cluster_request_init(&in);
     in.include_cluster_authorized_operations = true;
     in.include_fenced_brokers = channel_version(c->first, API_DESCRIBE_CLUSTER, 2) == 2;
-    int status = cluster_ask(c, NULL, API_DESCRIBE_CLUSTER, 2, &in, &all);
+    int status = cluster_ask(c, nullptr, API_DESCRIBE_CLUSTER, 2, &in, &all);
     if (status != STATUS_DONE)
         return status;
     if (all.error_code != ERR_NONE)

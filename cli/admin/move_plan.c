@@ -14,7 +14,7 @@ static void targets_new(struct cluster *c, struct move_plan *plan)
 static int moves_read(struct cluster *c, struct list_partition_reassignments_response *out)
 {
     struct list_partition_reassignments_request in = {.timeout_ms = 20000, .topics_count = -1};
-    int status = cluster_ask(c, NULL, API_LIST_PARTITION_REASSIGNMENTS, INT16_MAX, &in, out);
+    int status = cluster_ask(c, nullptr, API_LIST_PARTITION_REASSIGNMENTS, INT16_MAX, &in, out);
     if (status == STATUS_DONE && out->error_code != ERR_NONE)
         return say_refused(out->error_code, out->error_message, "cannot list the moves");
     return status;
@@ -36,7 +36,7 @@ static int resting_read(struct cluster *c, const struct args *a, struct chosen *
     FOR_EACH (list, lists, status == STATUS_DONE ? 2 : 0)
         FOR_EACH (topic, list->topics, list->topics_count)
             FOR_EACH (p, topic->partitions, topic->partitions_count)
-                if (chosen_find(chosen, topic->name, p->partition_index) != NULL)
+                if (chosen_find(chosen, topic->name, p->partition_index) != nullptr)
                     return say(STATUS_REFUSED,
                                SLICE_FMT "-%d is moving already. Wait for it, cancel it, or add "
                                          "--replicas to give it a new target",
@@ -83,9 +83,9 @@ static int spread(struct cluster *c, const struct args *a, struct move_plan *pla
 static int32_t count_of(const struct json *list, enum json_kind kind)
 {
     int32_t count = 0;
-    if (list == NULL || list->kind != JSON_LIST)
+    if (list == nullptr || list->kind != JSON_LIST)
         return -1;
-    for (const struct json *it = list->first; it != NULL; it = it->next, count++)
+    for (const struct json *it = list->first; it != nullptr; it = it->next, count++)
         if (it->kind != kind)
             return -1;
     return count;
@@ -99,7 +99,7 @@ static int number_of(struct cluster *c, const struct json *number, const char *w
 
 static void unknown_warn(const struct json *map, const char *known)
 {
-    for (const struct json *it = map->first; it != NULL; it = it->next)
+    for (const struct json *it = map->first; it != nullptr; it = it->next)
         if (!names_have(slice_from_text(known), it->key))
             say(STATUS_DONE, "\"" SLICE_FMT "\" has no effect in a plan", SLICE_ARG(it->key));
 }
@@ -116,23 +116,23 @@ static int entry_read(struct cluster *c, const struct json *map, struct entry *o
     const struct json *replicas = json_get(map, "replicas"), *dirs = json_get(map, "log_dirs");
     struct target *t = &out->target;
     t->count = count_of(replicas, JSON_NUMBER);
-    if (topic == NULL || topic->kind != JSON_STRING || partition == NULL ||
+    if (topic == nullptr || topic->kind != JSON_STRING || partition == nullptr ||
         partition->kind != JSON_NUMBER || t->count < 1 ||
-        (dirs != NULL && count_of(dirs, JSON_STRING) != t->count))
+        (dirs != nullptr && count_of(dirs, JSON_STRING) != t->count))
         return say(STATUS_USAGE, "each partition of a plan needs \"topic\", \"partition\" and "
                                  "\"replicas\". \"log_dirs\" needs a folder for each replica");
     unknown_warn(map, "topic,partition,replicas,log_dirs");
     out->topic = topic->text;
     t->replicas = arena_need(&c->arena, sizeof(*t->replicas) * (size_t)t->count);
     int status = number_of(c, partition, "partition", &out->partition), i = 0;
-    for (const struct json *it = replicas->first; it != NULL && status == STATUS_DONE;
+    for (const struct json *it = replicas->first; it != nullptr && status == STATUS_DONE;
          it = it->next)
         status = number_of(c, it, "broker id", &t->replicas[i++]);
-    if (dirs == NULL)
+    if (dirs == nullptr)
         return status;
     t->log_dirs = arena_need(&c->arena, sizeof(*t->log_dirs) * (size_t)t->count);
     i = 0;
-    for (const struct json *it = dirs->first; it != NULL; it = it->next)
+    for (const struct json *it = dirs->first; it != nullptr; it = it->next)
         t->log_dirs[i++] = it->text;
     return status;
 }
@@ -152,7 +152,7 @@ static int entries_take(struct cluster *c, const struct entry *entries, int32_t 
     targets_new(c, plan);
     FOR_EACH (it, entries, count) {
         const struct chosen_partition *found = chosen_find(&plan->chosen, it->topic, it->partition);
-        if (found == NULL || plan->targets[found - plan->chosen.items].count > 0)
+        if (found == nullptr || plan->targets[found - plan->chosen.items].count > 0)
             return say(STATUS_USAGE, "the plan has " SLICE_FMT "-%d twice, or its name is invalid",
                        SLICE_ARG(it->topic), it->partition);
         plan->targets[found - plan->chosen.items] = it->target;
@@ -163,12 +163,12 @@ static int entries_take(struct cluster *c, const struct entry *entries, int32_t 
 static int from_file(struct cluster *c, const char *path, struct move_plan *plan)
 {
     struct buffer text;
-    const struct json *all = NULL;
+    const struct json *all = nullptr;
     const char *error = text_file_read(path, &text);
-    if (error == NULL)
+    if (error == nullptr)
         error = text_json(&c->arena, arena_copy(&c->arena, buffer_slice(&text)), &all);
     buffer_deinit(&text);
-    if (error != NULL)
+    if (error != nullptr)
         return say_unread(path, error);
     const struct json *list = json_get(all, "partitions");
     int status = STATUS_DONE;
@@ -180,7 +180,7 @@ static int from_file(struct cluster *c, const char *path, struct move_plan *plan
                    path);
     unknown_warn(all, "version,partitions");
     struct entry *entries = arena_need(&c->arena, sizeof(*entries) * (size_t)count);
-    for (const struct json *it = list->first; it != NULL && status == STATUS_DONE; it = it->next)
+    for (const struct json *it = list->first; it != nullptr && status == STATUS_DONE; it = it->next)
         status = entry_read(c, it, &entries[i++]);
     return status == STATUS_DONE ? entries_take(c, entries, count, plan) : status;
 }
@@ -188,10 +188,10 @@ static int from_file(struct cluster *c, const char *path, struct move_plan *plan
 int plan_read(struct cluster *c, const struct args *a, struct move_plan *out)
 {
     const char *path = arg(a, "plan");
-    bool to = arg(a, "to") != NULL, words = a->words.count > 0;
-    if (path != NULL && !to && !words && arg(a, "replicas") == NULL)
+    bool to = arg(a, "to") != nullptr, words = a->words.count > 0;
+    if (path != nullptr && !to && !words && arg(a, "replicas") == nullptr)
         return from_file(c, path, out);
-    if (path == NULL && to && words)
+    if (path == nullptr && to && words)
         return spread(c, a, out);
     return say(STATUS_USAGE, "give either TOPIC and --to BROKER,..., or --plan FILE");
 }

@@ -34,7 +34,7 @@ static int rates_change(struct cluster *c, int8_t operation, struct slice rate, 
     struct describe_cluster_request in;
     struct describe_cluster_response up;
     describe_cluster_request_init(&in);
-    int status = cluster_ask(c, NULL, API_DESCRIBE_CLUSTER, 0, &in, &up);
+    int status = cluster_ask(c, nullptr, API_DESCRIBE_CLUSTER, 0, &in, &up);
     for (int32_t i = 0; status == STATUS_DONE && i < up.brokers_count; i++)
         status = change(c, OF_BROKER, arena_printf(&c->arena, "%d", up.brokers[i].broker_id),
                         operation, values, dry);
@@ -84,7 +84,7 @@ static int lists_ask(struct cluster *c, struct describe_configs_response *out)
 {
     struct slice keys[] = {slice_from_text(LISTS[0]), slice_from_text(LISTS[1])};
     struct metadata_response m;
-    int status = cluster_metadata(c, NULL, -1, &m);
+    int status = cluster_metadata(c, nullptr, -1, &m);
     if (status != STATUS_DONE)
         return status;
     struct describe_configs_request in = {
@@ -95,7 +95,7 @@ static int lists_ask(struct cluster *c, struct describe_configs_response *out)
                                                              .resource_name = m.topics[i].name,
                                                              .configuration_keys = keys,
                                                              .configuration_keys_count = 2};
-    return cluster_ask(c, NULL, API_DESCRIBE_CONFIGS, INT16_MAX, &in, out);
+    return cluster_ask(c, nullptr, API_DESCRIBE_CONFIGS, INT16_MAX, &in, out);
 }
 
 int throttle_remove(struct cluster *c)
@@ -113,7 +113,7 @@ int throttle_remove(struct cluster *c)
         lasting = lasting || all;
         found = found || (listed && !all);
         if (listed && !all)
-            status = change(c, OF_TOPIC, topic->resource_name, DELETE, NULL, false);
+            status = change(c, OF_TOPIC, topic->resource_name, DELETE, nullptr, false);
     }
     if (status == STATUS_DONE && found && !lasting)
         status = rates_change(c, DELETE, SLICE_NULL, false);

@@ -42,7 +42,7 @@ void operate_tell(const struct cluster *c, bool ok, const char *format, ...)
 int operate_ask(struct operating *o, int16_t api_key, const void *in, void *out)
 {
     struct cluster *c = o->cluster;
-    int status = c->first == NULL ? o->connect(o) : STATUS_DONE;
+    int status = c->first == nullptr ? o->connect(o) : STATUS_DONE;
     if (status != STATUS_DONE)
         return status;
     int rc = channel_ask(c->first, api_key, api_find(api_key)->version_max, in, &c->arena, out,
@@ -52,7 +52,7 @@ int operate_ask(struct operating *o, int16_t api_key, const void *in, void *out)
     say(STATUS_UNREACHED, "no answer from the node at %s:%d: %s", c->first->host, c->first->port,
         channel_error(rc));
     channel_close(c->first);
-    c->first = NULL;
+    c->first = nullptr;
     return STATUS_UNREACHED;
 }
 
@@ -68,10 +68,10 @@ static int report(struct operating *o, int32_t restart_of, char **said)
     if (status == STATUS_DONE && out.error_code != ERR_NONE)
         status = say_refused(out.error_code, SLICE_NULL, "to describe the cluster");
     bool answered = status == STATUS_DONE;
-    if (answered && (*said == NULL || !slice_equals_text(out.text, *said)))
+    if (answered && (*said == nullptr || !slice_equals_text(out.text, *said)))
         operate_tell(o->cluster, out.well, SLICE_FMT, SLICE_ARG(out.text));
     free(*said);
-    *said = answered ? slice_to_text(out.text) : NULL;
+    *said = answered ? slice_to_text(out.text) : nullptr;
     cluster_scratch_end(o->cluster, kept);
     return answered && !out.well ? STATUS_REFUSED : status;
 }
@@ -83,7 +83,7 @@ int operate_status(struct operating *o)
 
 int operate_restart_check(struct operating *o, int32_t node_id, bool waits)
 {
-    char *said = NULL;
+    char *said = nullptr;
     int status;
     while ((status = report(o, node_id, &said)) != STATUS_DONE && status != STATUS_DENIED && waits)
         pause_ms(ASK_EVERY_MS);
@@ -199,7 +199,7 @@ int operate_needs_level(const struct cluster *c, int level, const char *command)
 static int connect_again(struct operating *o)
 {
     struct metadata_response m;
-    if (!cluster_metadata_again(o->cluster, NULL, 0, &m))
+    if (!cluster_metadata_again(o->cluster, nullptr, 0, &m))
         return say(STATUS_UNREACHED, "no broker answers any more");
     return STATUS_DONE;
 }
@@ -226,8 +226,8 @@ int run_cluster_restart_check(struct cluster *c, const struct args *a)
     if (status == STATUS_DONE)
         status = begin(&o, c, OPERATE_LEVEL, a);
     if (status == STATUS_DONE) /* this tells the other brokers, in case the first one stops */
-        status = cluster_metadata(c, NULL, 0, &m);
-    return status == STATUS_DONE ? operate_restart_check(&o, node_id, arg(a, "wait") != NULL)
+        status = cluster_metadata(c, nullptr, 0, &m);
+    return status == STATUS_DONE ? operate_restart_check(&o, node_id, arg(a, "wait") != nullptr)
                                  : status;
 }
 
@@ -235,7 +235,7 @@ int run_cluster_drain(struct cluster *c, const struct args *a)
 {
     struct operating o;
     int status = begin(&o, c, OPERATE_LEVEL, a);
-    return status == STATUS_DONE ? operate_drain(&o, a->words.items[0], arg(a, "cancel") != NULL)
+    return status == STATUS_DONE ? operate_drain(&o, a->words.items[0], arg(a, "cancel") != nullptr)
                                  : status;
 }
 

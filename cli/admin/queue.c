@@ -17,7 +17,7 @@ static int queues_read(struct cluster *c, struct slice name, struct describe_que
                    "the broker at %s:%d is not Millrace, or an older version. For Apache Kafka, "
                    "use kafka-share-groups",
                    c->first->host, c->first->port);
-    int status = cluster_ask(c, NULL, API_DESCRIBE_QUEUES, 0, &in, out);
+    int status = cluster_ask(c, nullptr, API_DESCRIBE_QUEUES, 0, &in, out);
     if (status != STATUS_DONE)
         return status;
     if (out->error_code != ERR_NONE)
@@ -214,12 +214,12 @@ int run_queue_list(struct cluster *c, const struct args *a)
     const char *text = a->words.count > 0 ? a->words.items[0] : "";
     struct table t = {.heads = "GROUP|STATE|>MEMBERS|" FIGURES};
     struct describe_queues_response out = {0};
-    bool names = arg(a, "names") != NULL;
+    bool names = arg(a, "names") != nullptr;
     int status = queues_read(c, SLICE_NULL, &out);
     if (status != STATUS_DONE)
         return status;
     FOR_EACH (q, out.queues, out.queues_count) {
-        if (memmem(q->group.data, q->group.size, text, strlen(text)) == NULL)
+        if (memmem(q->group.data, q->group.size, text, strlen(text)) == nullptr)
             continue;
         if (names) {
             line_print(q->group);

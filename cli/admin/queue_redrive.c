@@ -70,8 +70,8 @@ static int places_find(struct redrive *r, const char *from)
 {
     struct range range = {.from.kind = POSITION_BEGINNING};
     struct metadata_response m;
-    if (from != NULL && (range_read(from, clock_wall_ms(), &range) < 0 ||
-                         range.to.kind != POSITION_NONE || range.from.kind == POSITION_STORED))
+    if (from != nullptr && (range_read(from, clock_wall_ms(), &range) < 0 ||
+                            range.to.kind != POSITION_NONE || range.from.kind == POSITION_STORED))
         return say(STATUS_USAGE, "\"%s\" is not a position in a partition", from);
     int status = cluster_topics(r->c, &r->topic, 1, &m);
     if (status != STATUS_DONE)
@@ -80,7 +80,7 @@ static int places_find(struct redrive *r, const char *from)
     status = offsets_resolve(r->c, r->places, r->places_count, range.from, 0);
     if (status == STATUS_DONE)
         status = places_say_errors(r->places, r->places_count);
-    if (status != STATUS_DONE || from != NULL)
+    if (status != STATUS_DONE || from != nullptr)
         return status;
     r->committed = arena_need(&r->names, sizeof(*r->committed) * (r->places_count + 1));
     status = committed_read(r, r->committed);
@@ -101,7 +101,7 @@ static struct slice bytes_keep(struct redrive *r, struct slice bytes)
 static int names_read(struct redrive *r)
 {
     struct metadata_response m;
-    int status = cluster_metadata(r->c, NULL, -1, &m);
+    int status = cluster_metadata(r->c, nullptr, -1, &m);
     FOR_EACH (topic, m.topics, status == STATUS_DONE ? m.topics_count : 0)
         if (!uuid_is_zero(topic->topic_id))
             map_put(&r->by_id, MAP_KEY(topic->topic_id), &topic->name);
@@ -116,10 +116,10 @@ static bool letter_take(void *arg, const struct shown *record)
     if (!letter_source_read(record->headers, &l.source) || !slice_equal(l.source.group, r->group))
         return true;
     const struct slice *name_now = map_find(&r->by_id, MAP_KEY(l.source.topic_id));
-    if (name_now != NULL)
+    if (name_now != nullptr)
         l.source.topic = *name_now;
     const uint8_t *name = map_find(&r->topics, l.source.topic);
-    if (name == NULL) {
+    if (name == nullptr) {
         name = arena_copy(&r->names, l.source.topic).data;
         map_put(&r->topics, l.source.topic, (void *)(uintptr_t)name);
     }
@@ -132,7 +132,7 @@ static bool letter_take(void *arg, const struct shown *record)
         struct uuid topic_id;
         int64_t topic, partition, offset;
     } key = {l.source.topic_id, (int64_t)(uintptr_t)name, l.source.partition, l.source.offset};
-    l.repeated = map_put(&r->records, MAP_KEY(key), r) != NULL;
+    l.repeated = map_put(&r->records, MAP_KEY(key), r) != nullptr;
     vec_push(&r->letters, l);
     return (int64_t)r->records.count < r->count_max;
 }
@@ -161,7 +161,7 @@ static int16_t leader_find(struct redrive *r, const struct letter_source *source
                            struct uuid *topic_id, struct cluster_node **node)
 {
     struct metadata_response m;
-    *node = NULL;
+    *node = nullptr;
     if (!cluster_metadata_again(r->c, &source->topic, 1, &m) || m.topics_count != 1)
         return ERR_NETWORK_EXCEPTION;
     if (m.topics->error_code == ERR_UNKNOWN_TOPIC_OR_PARTITION ||
@@ -183,7 +183,7 @@ static int16_t leader_ask(struct redrive *r, const struct letter_source *source,
     int16_t err = leader_find(r, source, &(struct uuid){{0}}, &node);
     if (err != ERR_NONE)
         return err;
-    if (node == NULL || !cluster_stream(r->c, node))
+    if (node == nullptr || !cluster_stream(r->c, node))
         return ERR_LEADER_NOT_AVAILABLE;
     if (channel_ask(node->stream, API_REDRIVE_SHARES, 0, in, &r->c->arena, out, PATIENCE_MS) == 0)
         return out->error_code;
@@ -212,7 +212,7 @@ static int16_t on_origins(void *arg, const struct letter_source *source, struct 
                                               .configuration_keys_count = 1};
     struct describe_configs_request in = {.resources = &topic, .resources_count = 1};
     struct describe_configs_response answer;
-    if (cluster_ask(r->c, NULL, API_DESCRIBE_CONFIGS, INT16_MAX, &in, &answer) != STATUS_DONE ||
+    if (cluster_ask(r->c, nullptr, API_DESCRIBE_CONFIGS, INT16_MAX, &in, &answer) != STATUS_DONE ||
         answer.results_count != 1)
         return ERR_NETWORK_EXCEPTION;
     if (answer.results->error_code != ERR_TOPIC_AUTHORIZATION_FAILED) {
@@ -268,7 +268,7 @@ static int turn_take(struct redrive *r)
     int16_t err = redrive_turn_error(&out);
     if (err != ERR_NONE)
         return say_refused(err, redrive_error_text(err), "group " SLICE_FMT, SLICE_ARG(r->group));
-    if (out.had_turn || r->committed == NULL)
+    if (out.had_turn || r->committed == nullptr)
         return STATUS_DONE;
     int64_t *now = arena_need(&r->c->arena, sizeof(*now) * (r->places_count + 1));
     status = committed_read(r, now);
@@ -295,7 +295,7 @@ static int step_run(struct redrive *r, struct redrive_letter *letters, size_t co
                            r->driver.failed->partition);
     if (r->driver.copies == COPIES_ONLY)
         return STATUS_DONE;
-    for (size_t i = 0; r->committed != NULL && i < r->places_count; i++)
+    for (size_t i = 0; r->committed != nullptr && i < r->places_count; i++)
         r->committed[i] = r->places[i].offset;
     return group_commit_for(r->c, r->progress_group, r->places, r->places_count,
                             REDRIVE_RETENTION_MS);
@@ -357,13 +357,13 @@ static int gone_tell(const struct redrive *r)
 
 static int redrive(struct redrive *r, const struct args *a)
 {
-    bool dry = arg(a, "dry-run") != NULL;
+    bool dry = arg(a, "dry-run") != nullptr;
     const char *copies = arg(a, "copies");
-    if (copies != NULL && strcmp(copies, "also") == 0)
+    if (copies != nullptr && strcmp(copies, "also") == 0)
         r->driver.copies = COPIES_ALSO;
-    else if (copies != NULL && strcmp(copies, "only") == 0)
+    else if (copies != nullptr && strcmp(copies, "only") == 0)
         r->driver.copies = COPIES_ONLY;
-    else if (copies != NULL)
+    else if (copies != nullptr)
         return say(STATUS_USAGE, "--copies takes \"also\" or \"only\"");
     int status = arg_number(a, "rate", 1, INT32_MAX, &r->rate);
     if (status == STATUS_DONE)
@@ -382,7 +382,7 @@ static int redrive(struct redrive *r, const struct args *a)
         status = letters_read(r);
     if (status != STATUS_DONE)
         return status;
-    if (!dry && r->records.count > 0 && arg(a, "yes") == NULL &&
+    if (!dry && r->records.count > 0 && arg(a, "yes") == nullptr &&
         !say_confirmed("Deliver %s%zu records to %s again?",
                        r->driver.copies == COPIES_ONLY ? "the deleted ones of " : "",
                        r->records.count, a->words.items[0]))

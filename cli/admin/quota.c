@@ -23,7 +23,7 @@ static int entity_read(const struct args *a, struct entity *e)
     int defaults[TYPES_COUNT] = {0}, names[TYPES_COUNT] = {0};
     const char *word;
     *e = (struct entity){0};
-    for (size_t at = 0; (word = arg_next(a, "default", &at)) != NULL;) {
+    for (size_t at = 0; (word = arg_next(a, "default", &at)) != nullptr;) {
         int i = 0;
         while (i < TYPES_COUNT && strcmp(word, TYPES[i][0]) != 0)
             i++;
@@ -32,7 +32,7 @@ static int entity_read(const struct args *a, struct entity *e)
         defaults[i]++;
     }
     for (int i = 0; i < TYPES_COUNT; i++) {
-        for (size_t at = 0; arg_next(a, TYPES[i][1], &at) != NULL;)
+        for (size_t at = 0; arg_next(a, TYPES[i][1], &at) != nullptr;)
             names[i]++;
         if (names[i] + defaults[i] > 1)
             return say(STATUS_USAGE, "name only one %s, or its default", TYPES[i][0]);
@@ -52,15 +52,15 @@ static const struct describe_client_quotas_entity *part_of(
     FOR_EACH (it, entry->entity, entry->entity_count)
         if (slice_equals_text(it->entity_type, TYPES[type][0]))
             return it;
-    return NULL;
+    return nullptr;
 }
 
 static int entry_order(const void *one, const void *other)
 {
     for (int i = 0; i < TYPES_COUNT; i++) {
         const struct describe_client_quotas_entity *a = part_of(one, i), *b = part_of(other, i);
-        int order = a == NULL || b == NULL ? (a == NULL) - (b == NULL)
-                                           : slice_compare(a->entity_name, b->entity_name);
+        int order = a == nullptr || b == nullptr ? (a == nullptr) - (b == nullptr)
+                                                 : slice_compare(a->entity_name, b->entity_name);
         if (order != 0)
             return order;
     }
@@ -72,7 +72,7 @@ static void entry_json(const struct describe_client_quotas_entry *entry)
     struct buffer b = {0};
     json_open(&b, '{');
     for (int i = 0; i < TYPES_COUNT; i++)
-        if (part_of(entry, i) != NULL)
+        if (part_of(entry, i) != nullptr)
             json_key_text(&b, TYPES[i][0], part_of(entry, i)->entity_name);
     json_key(&b, "quotas");
     json_open(&b, '{');
@@ -94,7 +94,7 @@ static void entry_rows(struct table *t, const struct describe_client_quotas_entr
     FOR_EACH (it, entry->values, entry->values_count) {
         for (int i = 0; i < TYPES_COUNT; i++) {
             const struct describe_client_quotas_entity *part = part_of(entry, i);
-            table_add_text(t, part == NULL                       ? SLICE("-")
+            table_add_text(t, part == nullptr                    ? SLICE("-")
                               : slice_is_null(part->entity_name) ? SLICE("(default)")
                                                                  : part->entity_name);
         }
@@ -114,7 +114,7 @@ static int entries_find(struct cluster *c, const struct entity *e, bool strict,
             .entity_type = it->entity_type,
             .match_type = slice_is_null(it->entity_name) ? MATCH_DEFAULT : MATCH_NAME,
             .match = it->entity_name};
-    return cluster_ask(c, NULL, API_DESCRIBE_CLIENT_QUOTAS, INT16_MAX, &in, out);
+    return cluster_ask(c, nullptr, API_DESCRIBE_CLIENT_QUOTAS, INT16_MAX, &in, out);
 }
 
 int run_quota_list(struct cluster *c, const struct args *a)
@@ -189,7 +189,7 @@ int run_quota_change(struct cluster *c, const struct args *a)
         .ops = alter_client_quotas_op_array(&c->arena, (int32_t)a->words.count),
         .ops_count = (int32_t)a->words.count};
     struct alter_client_quotas_request in = {
-        .entries = &entry, .entries_count = 1, .validate_only = arg(a, "dry-run") != NULL};
+        .entries = &entry, .entries_count = 1, .validate_only = arg(a, "dry-run") != nullptr};
     struct alter_client_quotas_response out;
     if (status == STATUS_DONE && e.count == 0)
         status =
@@ -199,7 +199,7 @@ int run_quota_change(struct cluster *c, const struct args *a)
     if (status == STATUS_DONE && removes)
         status = missing_warn(c, &e, &entry);
     if (status == STATUS_DONE)
-        status = cluster_ask(c, NULL, API_ALTER_CLIENT_QUOTAS, INT16_MAX, &in, &out);
+        status = cluster_ask(c, nullptr, API_ALTER_CLIENT_QUOTAS, INT16_MAX, &in, &out);
     if (status != STATUS_DONE)
         return status;
     FOR_EACH (it, out.entries, out.entries_count)

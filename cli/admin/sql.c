@@ -5,9 +5,9 @@
 
 static void row_print(const struct json *cells, struct buffer *b)
 {
-    for (const struct json *cell = cells->first; cell != NULL; cell = cell->next) {
+    for (const struct json *cell = cells->first; cell != nullptr; cell = cell->next) {
         text_show(b, cell->text, true);
-        buffer_printf(b, "%s", cell->next != NULL ? "\t" : "");
+        buffer_printf(b, "%s", cell->next != nullptr ? "\t" : "");
     }
     printf(SLICE_FMT "\n", SLICE_ARG(buffer_slice(b)));
     buffer_clear(b);
@@ -17,9 +17,9 @@ static void object_print(const struct json *columns, const struct json *row, str
 {
     const struct json *name = columns->first, *cell = row->first;
     json_open(b, '{');
-    for (; name != NULL && cell != NULL; name = name->next, cell = cell->next) {
+    for (; name != nullptr && cell != nullptr; name = name->next, cell = cell->next) {
         char *key = slice_to_text(name->text);
-        json_key(b, key != NULL ? key : "");
+        json_key(b, key != nullptr ? key : "");
         free(key);
         if (cell->kind == JSON_NUMBER)
             buffer_append_slice(b, cell->text);
@@ -32,15 +32,15 @@ static void object_print(const struct json *columns, const struct json *row, str
 static int result_print(struct cluster *c, struct slice text)
 {
     const struct json *result = json_read(&c->arena, text);
-    const struct json *columns = result != NULL ? json_get(result, "columns") : NULL;
-    const struct json *rows = result != NULL ? json_get(result, "rows") : NULL;
+    const struct json *columns = result != nullptr ? json_get(result, "columns") : nullptr;
+    const struct json *rows = result != nullptr ? json_get(result, "rows") : nullptr;
     struct buffer b = {0};
     int count = 0;
-    if (columns == NULL || rows == NULL)
+    if (columns == nullptr || rows == nullptr)
         return say(STATUS_REFUSED, "cannot read the broker's answer");
     if (!c->json)
         row_print(columns, &b);
-    for (const struct json *row = rows->first; row != NULL; row = row->next, count++) {
+    for (const struct json *row = rows->first; row != nullptr; row = row->next, count++) {
         if (c->json)
             object_print(columns, row, &b);
         else
@@ -48,7 +48,7 @@ static int result_print(struct cluster *c, struct slice text)
     }
     buffer_deinit(&b);
     const struct json *cut = json_get(result, "cut");
-    if (cut != NULL && cut->kind == JSON_TRUE)
+    if (cut != nullptr && cut->kind == JSON_TRUE)
         return say(STATUS_REFUSED,
                    "the result was cut after %d rows. Use LIMIT and OFFSET, or run the query on a "
                    "node: millrace cluster sql FILE.properties QUERY",

@@ -47,7 +47,7 @@ static void partitions_count(struct overview *o, const struct metadata_topic_res
 static const char *state_of(const struct overview *o, const struct status_broker *b)
 {
     const char *doubt = verdict_doubt(&o->verdict, b->id);
-    return slice_is_null(b->address) ? "down" : doubt != NULL ? doubt : "up";
+    return slice_is_null(b->address) ? "down" : doubt != nullptr ? doubt : "up";
 }
 
 static void problem_json(struct buffer *b, const struct cause_row *row)
@@ -130,7 +130,7 @@ static int causes_ask(struct cluster *c, struct cluster_status_response *out)
     cluster_status_response_init(out);
     if (channel_version(c->first, API_CLUSTER_STATUS, 0) < 0)
         return STATUS_DONE;
-    int status = cluster_ask(c, NULL, API_CLUSTER_STATUS, 0, &in, out);
+    int status = cluster_ask(c, nullptr, API_CLUSTER_STATUS, 0, &in, out);
     if (c->first->behind_proxy) /* it was said; the rest is what Kafka's requests tell */
         return say(STATUS_DONE, UNCHECKED);
     if (status == STATUS_DONE && out->error_code != ERR_NONE)
@@ -145,14 +145,14 @@ int run_cluster_status(struct cluster *c, const struct args *a)
     struct describe_cluster_response all;
     struct metadata_response m;
     struct overview o = {0};
-    if (arg(a, "full") != NULL)
+    if (arg(a, "full") != nullptr)
         return run_cluster_report(c, a);
     describe_cluster_request_init(&in);
-    int status = cluster_metadata(c, NULL, -1, &m);
+    int status = cluster_metadata(c, nullptr, -1, &m);
     if (status != STATUS_DONE)
         return status;
     in.include_fenced_brokers = channel_version(c->first, API_DESCRIBE_CLUSTER, 2) == 2;
-    status = cluster_ask(c, NULL, API_DESCRIBE_CLUSTER, 2, &in, &all);
+    status = cluster_ask(c, nullptr, API_DESCRIBE_CLUSTER, 2, &in, &all);
     if (status == STATUS_DONE)
         status = causes_ask(c, &o.told);
     if (status != STATUS_DONE)

@@ -32,27 +32,27 @@ static int query(struct cluster *c, const char *sql, const struct json **first)
 {
     struct slice text = SLICE_NULL;
     int status = operate_query(c, "sql", sql, &text);
-    const struct json *result = status == STATUS_DONE ? json_read(&c->arena, text) : NULL;
-    const struct json *rows = result != NULL ? json_get(result, "rows") : NULL;
-    *first = rows != NULL ? rows->first : NULL;
-    return status == STATUS_DONE && rows == NULL
+    const struct json *result = status == STATUS_DONE ? json_read(&c->arena, text) : nullptr;
+    const struct json *rows = result != nullptr ? json_get(result, "rows") : nullptr;
+    *first = rows != nullptr ? rows->first : nullptr;
+    return status == STATUS_DONE && rows == nullptr
                ? say(STATUS_REFUSED, "cannot read the broker's answer")
                : status;
 }
 
 static struct slice text_at(const struct json *row, int column)
 {
-    const struct json *cell = row != NULL ? row->first : NULL;
-    for (; cell != NULL && column > 0; column--)
+    const struct json *cell = row != nullptr ? row->first : nullptr;
+    for (; cell != nullptr && column > 0; column--)
         cell = cell->next;
-    return cell != NULL ? cell->text : SLICE_NULL;
+    return cell != nullptr ? cell->text : SLICE_NULL;
 }
 
 static int64_t number_at(const struct json *row, int column)
 {
     char text[24];
     snprintf(text, sizeof(text), SLICE_FMT, SLICE_ARG(text_at(row, column)));
-    return strtoll(text, NULL, 10);
+    return strtoll(text, nullptr, 10);
 }
 
 static void topic_add(struct report *r, const struct json *row)
@@ -80,15 +80,15 @@ static int rows_ask(struct cluster *c, const struct json **store)
     struct describe_log_dirs_topic none;
     struct describe_log_dirs_request in = {.topics = &none, .wants_tier = true};
     struct describe_log_dirs_response out;
-    int status = cluster_ask(c, NULL, API_DESCRIBE_LOG_DIRS, INT16_MAX, &in, &out);
+    int status = cluster_ask(c, nullptr, API_DESCRIBE_LOG_DIRS, INT16_MAX, &in, &out);
     if (status != STATUS_DONE)
         return status;
     if (out.error_code != ERR_NONE)
         return say_refused(out.error_code, SLICE("it needs Describe on the cluster"),
                            "to describe the tier");
     const struct json *rows =
-        out.tier_status.size > 0 ? json_read(&c->arena, out.tier_status) : NULL;
-    *store = rows != NULL ? rows->first : NULL;
+        out.tier_status.size > 0 ? json_read(&c->arena, out.tier_status) : nullptr;
+    *store = rows != nullptr ? rows->first : nullptr;
     return STATUS_DONE;
 }
 
@@ -101,7 +101,7 @@ static int topics_query(struct report *r)
         char sql[sizeof(TOPICS) + 256];
         snprintf(sql, sizeof(sql), TOPICS, SLICE_ARG(last));
         status = query(r->c, sql, &row);
-        for (more = false; row != NULL; row = row->next) {
+        for (more = false; row != nullptr; row = row->next) {
             more = slice_compare(text_at(row, 0), last) > 0;
             last = text_at(row, 0);
             topic_add(r, row);
@@ -114,8 +114,9 @@ static int topics_tell(struct report *r, const struct json *store)
 {
     json_key(&r->json, "topics");
     json_open(&r->json, '[');
-    int status = store == NULL ? topics_query(r) : STATUS_DONE;
-    for (const struct json *row = store != NULL ? store->next : NULL; row != NULL; row = row->next)
+    int status = store == nullptr ? topics_query(r) : STATUS_DONE;
+    for (const struct json *row = store != nullptr ? store->next : nullptr; row != nullptr;
+         row = row->next)
         topic_add(r, row);
     json_close(&r->json, ']');
     if (r->table.cells.count > 0)
@@ -156,7 +157,7 @@ static int failures_tell(struct report *r, int *count)
         struct describe_log_dirs_topic none;
         struct describe_log_dirs_request in = {.topics = &none};
         struct describe_log_dirs_response out;
-        struct channel *channel = NULL;
+        struct channel *channel = nullptr;
         int32_t id = r->c->nodes.items[i].id;
         status = cluster_connect(r->c, id, &channel);
         if (status == STATUS_DONE)
@@ -178,19 +179,19 @@ int run_tier_status(struct cluster *c, const struct args *a)
 {
     (void)a;
     struct report r = {.c = c, .table.heads = "TOPIC|>PARTITIONS|>OBJECTS|>SIZE|>OFFSETS"};
-    const struct json *store = NULL;
+    const struct json *store = nullptr;
     struct metadata_response brokers;
     int failures = 0;
     if (channel_level(c->first) < OPERATE_LEVEL)
         return say(STATUS_REFUSED, "the broker at %s:%d is no Millrace with tiered storage",
                    c->first->host, c->first->port);
     json_open(&r.json, '{');
-    int status = cluster_metadata(c, NULL, 0, &brokers);
+    int status = cluster_metadata(c, nullptr, 0, &brokers);
     if (status == STATUS_DONE)
         status = rows_ask(c, &store);
     if (status == STATUS_DONE)
         status = topics_tell(&r, store);
-    if (status == STATUS_DONE && store == NULL)
+    if (status == STATUS_DONE && store == nullptr)
         status = query(c, STORE, &store);
     if (status == STATUS_DONE) {
         store_tell(&r, store);

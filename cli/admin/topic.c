@@ -59,28 +59,28 @@ static void list_row(struct table *t, const struct metadata_topic_result *topic,
 
 int run_topic_list(struct cluster *c, const struct args *a)
 {
-    if (arg(a, "deleted") != NULL)
+    if (arg(a, "deleted") != nullptr)
         return run_topic_list_deleted(c, a);
     const char *text = a->words.count > 0 ? a->words.items[0] : "";
     struct metadata_response m;
     struct table t = {.heads = "TOPIC|>PARTITIONS|>REPLICAS|STATE"};
-    int status = cluster_metadata(c, NULL, -1, &m);
+    int status = cluster_metadata(c, nullptr, -1, &m);
     if (status != STATUS_DONE)
         return status;
     topics_sort(&m);
-    bool in_doubt = !c->json && arg(a, "names") == NULL && doctor_warn_of_doubt(c);
+    bool in_doubt = !c->json && arg(a, "names") == nullptr && doctor_warn_of_doubt(c);
     FOR_EACH (topic, m.topics, m.topics_count) {
-        if ((topic->is_internal && arg(a, "internal") == NULL) ||
-            memmem(topic->name.data, topic->name.size, text, strlen(text)) == NULL)
+        if ((topic->is_internal && arg(a, "internal") == nullptr) ||
+            memmem(topic->name.data, topic->name.size, text, strlen(text)) == nullptr)
             continue;
-        if (arg(a, "names") != NULL)
+        if (arg(a, "names") != nullptr)
             printf(SLICE_FMT "\n", SLICE_ARG(topic->name));
         else if (c->json)
             list_json(topic);
         else
             list_row(&t, topic, in_doubt);
     }
-    if (arg(a, "names") != NULL)
+    if (arg(a, "names") != nullptr)
         return STATUS_DONE;
     if (!c->json && t.cells.count == 0)
         puts(*text != '\0' ? "No topic has this in its name."

@@ -8,7 +8,7 @@
 static void told(const struct cluster *c, const struct args *a, struct slice topic,
                  const char *done)
 {
-    bool dry = arg(a, "dry-run") != NULL;
+    bool dry = arg(a, "dry-run") != nullptr;
     struct buffer b = {0};
     if (c->json) {
         json_open(&b, '{');
@@ -28,9 +28,9 @@ int topic_configs_read(struct cluster *c, const struct args *a, int32_t more,
     const char *pair;
     size_t at = 0;
     topic->configs = create_topics_config_array(&c->arena, (int32_t)a->given.count + more);
-    while ((pair = arg_next(a, "config", &at)) != NULL) {
+    while ((pair = arg_next(a, "config", &at)) != nullptr) {
         const char *equals = strchr(pair, '=');
-        if (equals == NULL)
+        if (equals == nullptr)
             return say(STATUS_USAGE, "\"%s\" is not a setting. Write it as key=value", pair);
         struct create_topics_config *config = &topic->configs[topic->configs_count++];
         config->name = slice_of(pair, (size_t)(equals - pair));
@@ -48,7 +48,7 @@ static int all_check(struct cluster *c, struct create_topics_request in)
 {
     struct create_topics_response out = {0};
     in.validate_only = true;
-    int status = cluster_ask(c, NULL, API_CREATE_TOPICS, INT16_MAX, &in, &out);
+    int status = cluster_ask(c, nullptr, API_CREATE_TOPICS, INT16_MAX, &in, &out);
     FOR_EACH (it, out.topics, status == STATUS_DONE ? out.topics_count : 0)
         if (it->error_code != ERR_NONE && it->error_code != ERR_TOPIC_ALREADY_EXISTS)
             return say_refused(it->error_code, it->error_message,
@@ -59,7 +59,7 @@ static int all_check(struct cluster *c, struct create_topics_request in)
 int run_topic_create(struct cluster *c, const struct args *a)
 {
     struct create_topics_request in = {.timeout_ms = TIMEOUT_MS,
-                                       .validate_only = arg(a, "dry-run") != NULL};
+                                       .validate_only = arg(a, "dry-run") != nullptr};
     struct create_topics_response out;
     int64_t partitions = -1, replicas = -1;
     int status = arg_number(a, "partitions", 1, INT32_MAX, &partitions);
@@ -78,13 +78,13 @@ int run_topic_create(struct cluster *c, const struct args *a)
     if (status == STATUS_DONE && in.topics_count > 1)
         status = all_check(c, in);
     if (status == STATUS_DONE)
-        status = cluster_ask(c, NULL, API_CREATE_TOPICS, INT16_MAX, &in, &out);
+        status = cluster_ask(c, nullptr, API_CREATE_TOPICS, INT16_MAX, &in, &out);
     if (status != STATUS_DONE)
         return status;
     FOR_EACH (it, out.topics, out.topics_count) {
         if (it->error_code == ERR_NONE)
             told(c, a, it->name, "created");
-        else if (it->error_code != ERR_TOPIC_ALREADY_EXISTS || arg(a, "if-not-exists") == NULL)
+        else if (it->error_code != ERR_TOPIC_ALREADY_EXISTS || arg(a, "if-not-exists") == nullptr)
             status = say_refused(it->error_code, it->error_message, "topic " SLICE_FMT,
                                  SLICE_ARG(it->name));
     }
@@ -106,13 +106,13 @@ int run_topic_grow(struct cluster *c, const struct args *a)
     struct create_partitions_request in = {.topics = &topic,
                                            .topics_count = 1,
                                            .timeout_ms = TIMEOUT_MS,
-                                           .validate_only = arg(a, "dry-run") != NULL};
+                                           .validate_only = arg(a, "dry-run") != nullptr};
     struct create_partitions_response out;
     if (word_number(a->words.items[1], INT32_MAX, "number of partitions", &topic.count))
         return STATUS_USAGE;
     if (topic.count == 0)
         return say(STATUS_USAGE, "a topic has at least one partition");
-    int status = cluster_ask(c, NULL, API_CREATE_PARTITIONS, INT16_MAX, &in, &out);
+    int status = cluster_ask(c, nullptr, API_CREATE_PARTITIONS, INT16_MAX, &in, &out);
     for (int i = 0; status == STATUS_DONE && i < out.results_count; i++) {
         if (out.results[i].error_code == ERR_INVALID_PARTITIONS && has_grown(c, &topic))
             return say(STATUS_DONE, SLICE_FMT " has %d partition%s already. There is nothing to do",
@@ -135,8 +135,9 @@ int run_topic_delete(struct cluster *c, const struct args *a)
     int status = cluster_topics(c, names, count, &m);
     if (status != STATUS_DONE)
         return status;
-    if (arg(a, "yes") == NULL && !say_confirmed("Delete %s%s with all records?", a->words.items[0],
-                                                count > 1 ? " and the others" : ""))
+    if (arg(a, "yes") == nullptr &&
+        !say_confirmed("Delete %s%s with all records?", a->words.items[0],
+                       count > 1 ? " and the others" : ""))
         return say(STATUS_USAGE, "nothing was deleted. Without a terminal, add --yes");
     /* Version 6 has another form, which can also name topics by their ids. */
     if (cluster_version(c->first, API_DELETE_TOPICS, 6) >= 6) {
@@ -147,7 +148,7 @@ int run_topic_delete(struct cluster *c, const struct args *a)
     }
     in.topic_names = names;
     in.topic_names_count = count;
-    status = cluster_ask(c, NULL, API_DELETE_TOPICS, 6, &in, &out);
+    status = cluster_ask(c, nullptr, API_DELETE_TOPICS, 6, &in, &out);
     if (status != STATUS_DONE)
         return status;
     FOR_EACH (it, out.responses, out.responses_count)

@@ -51,8 +51,8 @@ int run_topic_list_deleted(struct cluster *c, const struct args *a)
         slice_from_text(a->words.count > 0 ? a->words.items[0] : "")};
     struct list_deleted_topics_response out;
     struct table t = {.heads = "TOPIC|ID|>SIZE|DELETED|KEPT UNTIL|STATE"};
-    bool names = arg(a, "names") != NULL;
-    int status = cluster_ask(c, NULL, API_LIST_DELETED_TOPICS, 0, &in, &out);
+    bool names = arg(a, "names") != nullptr;
+    int status = cluster_ask(c, nullptr, API_LIST_DELETED_TOPICS, 0, &in, &out);
     if (status != STATUS_DONE)
         return status;
     if (out.error_code != ERR_NONE)
@@ -78,7 +78,7 @@ static int request_read(const struct args *a, struct alter_deleted_topic_request
 {
     const char *id = arg(a, "id");
     in->topic = slice_from_text(a->words.items[0]);
-    if (id != NULL &&
+    if (id != nullptr &&
         (uuid_from_text(slice_from_text(id), &in->topic_id) != 0 || uuid_is_zero(in->topic_id)))
         return say(STATUS_USAGE, "\"%s\" is not a topic's id. See millrace topic list --deleted",
                    id);
@@ -88,7 +88,7 @@ static int request_read(const struct args *a, struct alter_deleted_topic_request
 static int alter(struct cluster *c, const struct alter_deleted_topic_request *in,
                  struct alter_deleted_topic_response *out)
 {
-    int status = cluster_ask(c, NULL, API_ALTER_DELETED_TOPIC, 0, in, out);
+    int status = cluster_ask(c, nullptr, API_ALTER_DELETED_TOPIC, 0, in, out);
     if (status != STATUS_DONE || out->error_code == ERR_NONE)
         return status;
     struct slice message = out->error_message;
@@ -145,21 +145,21 @@ static int serving_await(struct cluster *c, struct slice name)
 int run_topic_undelete(struct cluster *c, const struct args *a)
 {
     const char *as = arg(a, "as"), *accepted = arg(a, "accept");
-    if (accepted != NULL && strcmp(accepted, "readers") != 0)
+    if (accepted != nullptr && strcmp(accepted, "readers") != 0)
         return say(STATUS_USAGE, "--accept takes only readers here");
-    struct alter_deleted_topic_request in = {.new_name = slice_from_text(as != NULL ? as : ""),
-                                             .replaces = arg(a, "replace") != NULL,
-                                             .adds_readers = accepted != NULL,
-                                             .validate_only = arg(a, "dry-run") != NULL};
+    struct alter_deleted_topic_request in = {.new_name = slice_from_text(as != nullptr ? as : ""),
+                                             .replaces = arg(a, "replace") != nullptr,
+                                             .adds_readers = accepted != nullptr,
+                                             .validate_only = arg(a, "dry-run") != nullptr};
     struct alter_deleted_topic_response out = {0};
-    int status =
-        as != NULL && *as == '\0' ? say(STATUS_USAGE, "--as needs a name") : request_read(a, &in);
+    int status = as != nullptr && *as == '\0' ? say(STATUS_USAGE, "--as needs a name")
+                                              : request_read(a, &in);
     if (status == STATUS_DONE)
         status = alter(c, &in, &out);
     if (status != STATUS_DONE)
         return status;
-    struct slice name = as != NULL ? in.new_name : in.topic;
-    if (out.others > 0 && arg(a, "id") == NULL)
+    struct slice name = as != nullptr ? in.new_name : in.topic;
+    if (out.others > 0 && arg(a, "id") == nullptr)
         say(STATUS_DONE,
             "this is the last of %d deleted topics of this name. --id chooses another; "
             "see millrace topic list --deleted",
@@ -180,9 +180,9 @@ int run_topic_purge(struct cluster *c, const struct args *a)
         status = alter(c, &in, &out);
     if (status != STATUS_DONE)
         return status;
-    int count = arg(a, "id") != NULL ? 1 : 1 + out.others;
-    if (arg(a, "yes") == NULL && !say_confirmed("Remove %d deleted topic%s named %s for good?",
-                                                count, count > 1 ? "s" : "", a->words.items[0]))
+    int count = arg(a, "id") != nullptr ? 1 : 1 + out.others;
+    if (arg(a, "yes") == nullptr && !say_confirmed("Remove %d deleted topic%s named %s for good?",
+                                                   count, count > 1 ? "s" : "", a->words.items[0]))
         return say(STATUS_USAGE, "nothing was purged. Without a terminal, add --yes");
     in.validate_only = false;
     do {

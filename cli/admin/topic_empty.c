@@ -26,7 +26,7 @@ static int before_read(const struct args *a, struct position *before)
 {
     const char *text = arg(a, "before");
     struct range range = {0};
-    if (range_read(text != NULL ? text : "end", clock_wall_ms(), &range) < 0 ||
+    if (range_read(text != nullptr ? text : "end", clock_wall_ms(), &range) < 0 ||
         range.to.kind != POSITION_NONE || range.from.kind == POSITION_STORED)
         return say(STATUS_USAGE, "\"%s\" is not a position: use OFFSET, -COUNT or @TIME", text);
     *before = range.from;
@@ -115,7 +115,7 @@ static int right_check(struct cluster *c, struct slice name)
     struct metadata_request in = {
         .topics = &topic, .topics_count = 1, .include_topic_authorized_operations = true};
     struct metadata_response out;
-    int status = cluster_ask(c, NULL, API_METADATA, INT16_MAX, &in, &out);
+    int status = cluster_ask(c, nullptr, API_METADATA, INT16_MAX, &in, &out);
     if (status == STATUS_DONE && out.topics_count == 1 &&
         out.topics->topic_authorized_operations >= 0 &&
         (out.topics->topic_authorized_operations & 1 << ACL_DELETE) == 0)
@@ -133,7 +133,7 @@ static int kind_check(struct cluster *c, const struct metadata_response *m, stru
     if (m->topics_count == 1 && m->topics->is_internal)
         return say(STATUS_REFUSED, SLICE_FMT " is an internal topic", SLICE_ARG(name));
     if (channel_version(c->first, API_DESCRIBE_MIRRORS, 0) == 0)
-        status = cluster_ask(c, NULL, API_DESCRIBE_MIRRORS, 0, &in, &out);
+        status = cluster_ask(c, nullptr, API_DESCRIBE_MIRRORS, 0, &in, &out);
     FOR_EACH (mirror, out.mirrors, status == STATUS_DONE ? out.mirrors_count : 0)
         FOR_EACH (t, mirror->topics, mirror->topics_count)
             if (slice_equal(t->name, name) && !slice_equals_text(t->state, "promoted") &&
@@ -151,7 +151,7 @@ int run_topic_empty(struct cluster *c, const struct args *a)
     struct place *places;
     struct position before = {0};
     int64_t records = 0;
-    bool dry = arg(a, "dry-run") != NULL;
+    bool dry = arg(a, "dry-run") != nullptr;
     int status = before_read(a, &before);
     if (status == STATUS_DONE)
         status = cluster_topics(c, &name, 1, &m);
@@ -162,7 +162,7 @@ int run_topic_empty(struct cluster *c, const struct args *a)
     if (status != STATUS_DONE)
         return status;
     const struct describe_configs_config *policy;
-    if (config_peek(c, OF_TOPIC, name, SLICE("cleanup.policy"), &policy) && policy != NULL &&
+    if (config_peek(c, OF_TOPIC, name, SLICE("cleanup.policy"), &policy) && policy != nullptr &&
         slice_equals_text(policy->value, "compact"))
         return say_refused(ERR_POLICY_VIOLATION,
                            SLICE("the topic is compacted. Set cleanup.policy=compact,delete first"),
@@ -171,7 +171,7 @@ int run_topic_empty(struct cluster *c, const struct args *a)
     status = partition_choose(a, places, &count);
     if (status == STATUS_DONE)
         status = cuts_find(c, places, count, before, &records);
-    if (status == STATUS_DONE && !dry && arg(a, "yes") == NULL &&
+    if (status == STATUS_DONE && !dry && arg(a, "yes") == nullptr &&
         !say_confirmed("Delete %lld records of %s?", (long long)records, a->words.items[0]))
         return say(STATUS_USAGE, "nothing was deleted. Without a terminal, add --yes");
     for (size_t i = 0; i < c->nodes.count && status == STATUS_DONE && !dry; i++)

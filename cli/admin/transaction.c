@@ -52,9 +52,9 @@ int transactions_list(struct cluster *c, const struct list_transactions_request 
     struct metadata_response m;
     *out = (struct transactions){0};
     describe_cluster_request_init(&question);
-    int status = cluster_metadata(c, NULL, 0, &m);
+    int status = cluster_metadata(c, nullptr, 0, &m);
     if (status == STATUS_DONE) /* Metadata may still list a broker that has stopped */
-        status = cluster_ask(c, NULL, API_DESCRIBE_CLUSTER, 0, &question, &up);
+        status = cluster_ask(c, nullptr, API_DESCRIBE_CLUSTER, 0, &question, &up);
     if (status == STATUS_DONE && up.error_code != ERR_NONE)
         status = say_refused(up.error_code, up.error_message, "the cluster");
     for (int32_t i = 0; status == STATUS_DONE && i < up.brokers_count; i++)
@@ -99,13 +99,13 @@ int transactions_need_all(struct cluster *c)
                                            .permission_type = ACL_ANY_PERMISSION};
     struct describe_acls_response acls;
     struct describe_transactions_response out;
-    int status = cluster_ask(c, NULL, API_DESCRIBE_ACLS, INT16_MAX, &filter, &acls);
+    int status = cluster_ask(c, nullptr, API_DESCRIBE_ACLS, INT16_MAX, &filter, &acls);
     if (status != STATUS_DONE || acls.error_code == ERR_SECURITY_DISABLED)
         return status;
     int16_t err = acls.error_code;
     if (err == ERR_NONE) {
         struct describe_transactions_request in = samples(c, &acls);
-        status = cluster_ask(c, NULL, API_DESCRIBE_TRANSACTIONS, INT16_MAX, &in, &out);
+        status = cluster_ask(c, nullptr, API_DESCRIBE_TRANSACTIONS, INT16_MAX, &in, &out);
         FOR_EACH (it, out.transaction_states,
                   status == STATUS_DONE ? out.transaction_states_count : 0)
             err = is_shown(it->error_code) ? err : it->error_code;
@@ -129,15 +129,15 @@ static int describe_once(struct cluster *c, struct slice id, struct cluster_node
     struct describe_transactions_response answer;
     struct metadata_response m;
     struct channel *channel;
-    int status = cluster_ask(c, NULL, API_FIND_COORDINATOR, INT16_MAX, &find, &found);
+    int status = cluster_ask(c, nullptr, API_FIND_COORDINATOR, INT16_MAX, &find, &found);
     if (status != STATUS_DONE)
         return status;
     *err =
         found.coordinators_count == 1 ? found.coordinators->error_code : ERR_UNKNOWN_SERVER_ERROR;
     if (*err != ERR_NONE)
         return STATUS_DONE;
-    if (cluster_node(c, found.coordinators->node_id) == NULL)
-        status = cluster_metadata(c, NULL, 0, &m);
+    if (cluster_node(c, found.coordinators->node_id) == nullptr)
+        status = cluster_metadata(c, nullptr, 0, &m);
     if (status == STATUS_DONE)
         status = cluster_connect(c, found.coordinators->node_id, &channel);
     if (status == STATUS_DONE)
@@ -175,7 +175,7 @@ int run_transaction_list(struct cluster *c, const struct args *a)
     struct transactions all;
     struct buffer b = {0};
     const char *state;
-    for (size_t at = 0; (state = arg_next(a, "state", &at)) != NULL;)
+    for (size_t at = 0; (state = arg_next(a, "state", &at)) != nullptr;)
         in.state_filters[in.state_filters_count++] = slice_from_text(state);
     int status = transactions_list(c, &in, &all);
     FOR_EACH (it, all.list.items, status == STATUS_DONE ? all.list.count : 0) {

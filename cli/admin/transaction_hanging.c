@@ -61,7 +61,7 @@ static int leader_ask(struct cluster *c, const struct chosen *chosen, int32_t le
             FOR_EACH (producer, p->active_producers, p->active_producers_count) {
                 struct open_transaction one = {chosen_find(chosen, t->name, p->partition_index),
                                                producer};
-                if (one.where != NULL && producer->current_txn_start_offset >= 0)
+                if (one.where != nullptr && producer->current_txn_start_offset >= 0)
                     vec_push(&out->list, one);
             }
         }
@@ -252,7 +252,7 @@ int run_transaction_hanging(struct cluster *c, const struct args *a)
         status = hanging_find(c, &chosen, age_ms, &hanging);
     if (status == STATUS_DONE)
         hanging_print(c, &hanging);
-    if (status == STATUS_DONE && hanging.list.count > 0 && arg(a, "abort") != NULL)
+    if (status == STATUS_DONE && hanging.list.count > 0 && arg(a, "abort") != nullptr)
         status = hanging_abort(c, a, &chosen, &hanging);
     vec_deinit(&hanging.list);
     FOR_EACH (it, chosen.items, status == STATUS_DONE ? chosen.count : 0)

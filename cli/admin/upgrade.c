@@ -25,7 +25,7 @@ struct levels {
 static int levels_ask(struct cluster *c, const char *feature, struct levels *l)
 {
     struct metadata_response m;
-    int status = cluster_metadata(c, NULL, 0, &m);
+    int status = cluster_metadata(c, nullptr, 0, &m);
     *l = (struct levels){.lowest = INT16_MAX};
     for (int32_t i = 0; status == STATUS_DONE && i < m.brokers_count; i++) {
         struct channel *channel;
@@ -53,7 +53,7 @@ static int raise_to(struct cluster *c, const char *feature, int16_t level, bool 
                                          .feature_updates_count = 1,
                                          .validate_only = dry};
     struct update_features_response out;
-    int status = cluster_ask(c, NULL, API_UPDATE_FEATURES, INT16_MAX, &in, &out);
+    int status = cluster_ask(c, nullptr, API_UPDATE_FEATURES, INT16_MAX, &in, &out);
     if (status == STATUS_DONE && out.error_code != ERR_NONE)
         return say_refused(out.error_code, out.error_message, "cannot raise %s", feature);
     FOR_EACH (it, out.results, status == STATUS_DONE ? out.results_count : 0)
@@ -86,7 +86,7 @@ int run_cluster_upgrade(struct cluster *c, const struct args *a)
     if (channel_version(c->first, API_UPDATE_FEATURES, 1) == 1 &&
         (status = raise_to(c, feature, (int16_t)wanted, true)) != STATUS_DONE)
         return status;
-    if (arg(a, "dry-run") != NULL) {
+    if (arg(a, "dry-run") != nullptr) {
         operate_tell(c, true, "would raise %s from %d to %d\n", feature, l.now, (int)wanted);
         return STATUS_DONE;
     }

@@ -9,11 +9,11 @@ static int describe(struct cluster *c, const char *name,
                     struct describe_user_scram_credentials_response *out)
 {
     struct describe_user_scram_credentials_user user = {slice_from_text(name)};
-    struct describe_user_scram_credentials_request in = {&user, name != NULL ? 1 : -1};
-    int status = cluster_ask(c, NULL, API_DESCRIBE_USER_SCRAM_CREDENTIALS, 0, &in, out);
+    struct describe_user_scram_credentials_request in = {&user, name != nullptr ? 1 : -1};
+    int status = cluster_ask(c, nullptr, API_DESCRIBE_USER_SCRAM_CREDENTIALS, 0, &in, out);
     if (status == STATUS_DONE && out->error_code != ERR_NONE)
         return say_refused(out->error_code, out->error_message, "users");
-    if (status == STATUS_DONE && name != NULL && out->results_count != 1)
+    if (status == STATUS_DONE && name != nullptr && out->results_count != 1)
         return say(STATUS_REFUSED, "the broker's answer is empty");
     return status;
 }
@@ -41,7 +41,7 @@ int run_user_list(struct cluster *c, const struct args *a)
     struct table t = {.heads = "USER|MECHANISMS"};
     struct buffer b = {0};
     (void)a;
-    int status = describe(c, NULL, &out);
+    int status = describe(c, nullptr, &out);
     if (status != STATUS_DONE)
         return status;
     FOR_EACH (user, out.results, out.results_count) {
@@ -67,7 +67,7 @@ int run_user_list(struct cluster *c, const struct args *a)
 static int alter(struct cluster *c, struct alter_user_scram_credentials_request in)
 {
     struct alter_user_scram_credentials_response out;
-    int status = cluster_ask(c, NULL, API_ALTER_USER_SCRAM_CREDENTIALS, 0, &in, &out);
+    int status = cluster_ask(c, nullptr, API_ALTER_USER_SCRAM_CREDENTIALS, 0, &in, &out);
     if (status == STATUS_DONE && out.results_count == 1 && out.results->error_code != ERR_NONE)
         return say_refused(out.results->error_code, out.results->error_message, "user " SLICE_FMT,
                            SLICE_ARG(out.results->user));
@@ -131,7 +131,7 @@ static int disconnect(struct cluster *c, const char *name, bool deleted)
 {
     struct disconnect_user_request in = {slice_from_text(name)};
     struct disconnect_user_response out;
-    int status = cluster_ask(c, NULL, API_DISCONNECT_USER, 0, &in, &out);
+    int status = cluster_ask(c, nullptr, API_DISCONNECT_USER, 0, &in, &out);
     if (status != STATUS_DONE)
         return status;
     if (out.error_code == ERR_INVALID_REQUEST)
@@ -167,7 +167,7 @@ int run_user_delete(struct cluster *c, const struct args *a)
     struct describe_user_scram_credentials_response found;
     const char *name = a->words.items[0];
     int status = expect(c, name, true, &found);
-    if (status == STATUS_DONE && arg(a, "yes") == NULL &&
+    if (status == STATUS_DONE && arg(a, "yes") == nullptr &&
         !say_confirmed("Delete the user %s?", name))
         return say(STATUS_USAGE, "nothing was deleted. Without a terminal, add --yes");
     struct alter_user_scram_credentials_deletion all[2];

@@ -39,7 +39,7 @@ static void verify_progress(const struct verifying *v, struct slice topic,
 static void lost(struct verifying *v, struct comparison *c, struct compared *r, bool for_good)
 {
     struct cluster_node *node = cluster_node(v->cluster, r->node_id);
-    if (node != NULL)
+    if (node != nullptr)
         cluster_stream_close(node);
     if (for_good && !ids_contain(v->silent.items, (int)v->silent.count, r->node_id))
         vec_push(&v->silent, r->node_id);
@@ -49,7 +49,7 @@ static void lost(struct verifying *v, struct comparison *c, struct compared *r, 
 static void send_question(struct verifying *v, struct comparison *c, struct compared *r)
 {
     struct cluster_node *node = cluster_node(v->cluster, r->node_id);
-    if (node == NULL || ids_contain(v->silent.items, (int)v->silent.count, r->node_id))
+    if (node == nullptr || ids_contain(v->silent.items, (int)v->silent.count, r->node_id))
         lost(v, c, r, false);
     else if (!cluster_stream(v->cluster, node))
         lost(v, c, r, true);
@@ -64,7 +64,7 @@ static bool take_answer(struct verifying *v, struct comparison *c, struct compar
 {
     struct cluster_node *node = cluster_node(v->cluster, r->node_id);
     struct checksum_replica_response answer;
-    if (node == NULL || node->stream == NULL || node->stream->api == NULL)
+    if (node == nullptr || node->stream == nullptr || node->stream->api == nullptr)
         return false;
     int rc = channel_turn(node->stream);
     if (rc == 0 && !late)
@@ -294,7 +294,7 @@ int run_cluster_verify(struct cluster *c, const struct args *a)
                    "version",
                    c->first->host, c->first->port);
     int status = count > 0 ? cluster_topics(c, cluster_names(c, a->words.items, count), count, &m)
-                           : cluster_metadata(c, NULL, -1, &m);
+                           : cluster_metadata(c, nullptr, -1, &m);
     if (status == STATUS_DONE && count == 0)
         status = hidden_tell(c, m.topics_count > 0);
     if (status != STATUS_DONE)

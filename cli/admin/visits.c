@@ -8,7 +8,7 @@
 
 struct visit *visits_add(struct visits *v, int32_t broker, struct slice host, int32_t port)
 {
-    const struct visit *failed = NULL;
+    const struct visit *failed = nullptr;
     FOR_EACH (it, v->all.items, v->all.count) {
         if (!slice_equals_text(host, (*it)->host) || (*it)->port != port)
             continue;
@@ -20,7 +20,7 @@ struct visit *visits_add(struct visits *v, int32_t broker, struct slice host, in
     *one = (struct visit){.host = slice_to_text(host), .port = port, .broker = broker};
     arena_init(&one->arena, 0);
     cluster_status_response_init(&one->status);
-    if (failed != NULL) {
+    if (failed != nullptr) {
         one->done = true;
         one->rc = failed->rc;
         buffer_append_slice(&one->why, buffer_slice(&failed->why));
@@ -39,11 +39,11 @@ static void ask(struct visit *v, int16_t api_key, const void *in, void *out)
         v->rc = 0;
     if (v->rc == 0)
         return;
-    bool closed = (v->rc == -ECONNRESET || v->rc == -EPROTO) && v->rules.sasl == NULL;
+    bool closed = (v->rc == -ECONNRESET || v->rc == -EPROTO) && v->rules.sasl == nullptr;
     buffer_printf(&v->why, "no answer to %s: %s%s", api_find(api_key)->name, strerror(-v->rc),
                   closed ? ". If it wants a password, add --user NAME" : "");
     channel_close(v->channel);
-    v->channel = NULL;
+    v->channel = nullptr;
 }
 
 static void visit_run(void *arg)

@@ -38,7 +38,7 @@ int run_why(struct cluster *c, const struct args *a)
     if (status == STATUS_DONE)
         status = events_require(c);
     if (status == STATUS_DONE)
-        status = cluster_ask(c, NULL, API_EXPLAIN, 0, &in, &out);
+        status = cluster_ask(c, nullptr, API_EXPLAIN, 0, &in, &out);
     if (status != STATUS_DONE)
         return status;
     if (out.error_code == ERR_INVALID_REQUEST)

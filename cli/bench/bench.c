@@ -46,11 +46,11 @@ static int producer_settings_read(struct plan *p, struct settings *s, const stru
                                             {"transactional.id", ""},
                                             {"partitioner", ""}};
     FOR_EACH (it, UNUSED, ARRAY_COUNT(UNUSED))
-        if (setting(s, (*it)[0]) != NULL && !setting_is(s, (*it)[0], (*it)[1]))
+        if (setting(s, (*it)[0]) != nullptr && !setting_is(s, (*it)[0], (*it)[1]))
             say(STATUS_DONE, "%s has no effect here", (*it)[0]);
-    const char *acks = arg(a, "acks") != NULL ? arg(a, "acks") : setting(s, "acks");
-    p->acks = acks != NULL && strcmp(acks, "1") == 0 ? 1 : -1;
-    if (acks == NULL || p->acks == 1 || strcmp(acks, "-1") == 0 || strcasecmp(acks, "all") == 0)
+    const char *acks = arg(a, "acks") != nullptr ? arg(a, "acks") : setting(s, "acks");
+    p->acks = acks != nullptr && strcmp(acks, "1") == 0 ? 1 : -1;
+    if (acks == nullptr || p->acks == 1 || strcmp(acks, "-1") == 0 || strcasecmp(acks, "all") == 0)
         return STATUS_DONE;
     return say(STATUS_USAGE, "--acks needs all or 1, not \"%s\"%s", acks,
                strcmp(acks, "0") == 0 ? ": without an answer there is nothing to measure" : "");
@@ -58,9 +58,9 @@ static int producer_settings_read(struct plan *p, struct settings *s, const stru
 
 static int options_read(struct plan *p, struct cluster *c, const struct args *a)
 {
-    const char *rates = arg(a, "rates") != NULL ? arg(a, "rates") : RATES;
+    const char *rates = arg(a, "rates") != nullptr ? arg(a, "rates") : RATES;
     const char *wrong = plan_rates_read(p, rates);
-    if (wrong != NULL)
+    if (wrong != nullptr)
         return say(STATUS_USAGE, "--rates %s, not \"%s\"", wrong, rates);
     int status = numbers_read(p, a);
     if (status == STATUS_DONE && p->rates[0] * p->seconds < p->record_bytes)
@@ -74,7 +74,7 @@ static int brokers_check(struct plan *p, struct cluster *c)
 {
     struct metadata_response m;
     struct channel *channel;
-    int status = cluster_metadata(c, NULL, 0, &m);
+    int status = cluster_metadata(c, nullptr, 0, &m);
     if (status != STATUS_DONE)
         return status;
     if (m.brokers_count == 0)
@@ -90,7 +90,7 @@ static int brokers_check(struct plan *p, struct cluster *c)
 static int disk_fit(struct plan *p, struct cluster *c, const struct args *a)
 {
     /* All replicas may be on one disk, as when a cluster is tried on one machine. */
-    int64_t room = arg(a, "disk") == NULL ? own_topic_room(c) : -1;
+    int64_t room = arg(a, "disk") == nullptr ? own_topic_room(c) : -1;
     bool tight = room >= 0 && room / 2 < p->disk_bytes;
     if (tight)
         p->disk_bytes = room / 2;
@@ -101,9 +101,9 @@ static int disk_fit(struct plan *p, struct cluster *c, const struct args *a)
         return STATUS_DONE;
     char limit[24];
     bytes_text(p->disk_bytes, limit);
-    bool refused = count == 0 || arg(a, "rates") != NULL;
+    bool refused = count == 0 || arg(a, "rates") != nullptr;
     double needed_mb =
-        plan_bytes(p, arg(a, "rates") != NULL ? p->rates_count : count + 1) / PLAN_MB;
+        plan_bytes(p, arg(a, "rates") != nullptr ? p->rates_count : count + 1) / PLAN_MB;
     p->rates_count = count;
     return say(refused ? STATUS_USAGE : STATUS_DONE,
                "%s%g MB/s would write more than %s%s. --disk %.0f allows it",
@@ -123,9 +123,9 @@ static int signals_open(void)
     sigemptyset(&signals);
     sigaddset(&signals, SIGINT);
     sigaddset(&signals, SIGTERM);
-    if (sigaction(SIGHUP, NULL, &hangup) == 0 && hangup.sa_handler != SIG_IGN)
+    if (sigaction(SIGHUP, nullptr, &hangup) == 0 && hangup.sa_handler != SIG_IGN)
         sigaddset(&signals, SIGHUP);
-    pthread_sigmask(SIG_BLOCK, &signals, NULL);
+    pthread_sigmask(SIG_BLOCK, &signals, nullptr);
     return signalfd(-1, &signals, SFD_CLOEXEC | SFD_NONBLOCK);
 }
 
@@ -199,7 +199,7 @@ int run_bench(struct cluster *c, const struct args *a)
     if (status != STATUS_DONE)
         return status;
     report_plan(&plan, topic.wanted.name, c->json);
-    if (arg(a, "dry-run") != NULL)
+    if (arg(a, "dry-run") != nullptr)
         return STATUS_DONE;
     int signals = signals_open();
     if (signals < 0)

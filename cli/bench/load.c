@@ -104,7 +104,7 @@ static void leaders_take(struct load *l, const struct metadata_topic_result *top
         const struct cluster_node *node = cluster_node(c, it->leader_id);
         if (it->partition_index >= 0 && it->partition_index < l->plan->partitions)
             l->parts[it->partition_index].lane =
-                node != NULL ? (int32_t)(node - c->nodes.items) : -1;
+                node != nullptr ? (int32_t)(node - c->nodes.items) : -1;
     }
     l->leaders_unknown = false;
     FOR_EACH (part, l->parts, l->plan->partitions)
@@ -129,7 +129,7 @@ static void leaders_look(struct load *l)
     while (l->lanes.count < c->nodes.count)
         vec_push(&l->lanes, (struct lane){0});
     for (size_t i = 0; i < l->lanes.count; i++)
-        if (c->nodes.items[i].stream == NULL) /* the broker may have a new address */
+        if (c->nodes.items[i].stream == nullptr) /* the broker may have a new address */
             lane_lose(l, &l->lanes.items[i]);
 }
 
@@ -150,8 +150,8 @@ static void lanes_survey(struct load *l)
     }
     for (size_t i = 0; i < l->lanes.count; i++) {
         const struct channel *stream = l->cluster->nodes.items[i].stream;
-        if (stream != NULL && (!channel_has_sent(stream) ||
-                               (int64_t)l->lanes.items[i].requests.count >= l->plan->in_flight))
+        if (stream != nullptr && (!channel_has_sent(stream) ||
+                                  (int64_t)l->lanes.items[i].requests.count >= l->plan->in_flight))
             l->lanes.items[i].ready_us = NEVER;
     }
 }

@@ -22,7 +22,7 @@ int64_t own_topic_room(struct cluster *c)
     struct describe_log_dirs_response out;
     int64_t least = -1;
     FOR_EACH (node, c->nodes.items, c->nodes.count) {
-        if (node->channel == NULL ||
+        if (node->channel == nullptr ||
             channel_version(node->channel, API_DESCRIBE_LOG_DIRS, INT16_MAX) < 4 ||
             cluster_ask(c, node->channel, API_DESCRIBE_LOG_DIRS, INT16_MAX, &in, &out) != 0)
             continue;
@@ -50,7 +50,7 @@ static int create(struct own_topic *t, struct cluster *c, bool dry)
         .topics = &t->wanted, .topics_count = 1, .timeout_ms = TIMEOUT_MS, .validate_only = dry};
     struct create_topics_response out;
     t->may_exist = !dry;
-    int status = cluster_ask(c, NULL, API_CREATE_TOPICS, INT16_MAX, &in, &out);
+    int status = cluster_ask(c, nullptr, API_CREATE_TOPICS, INT16_MAX, &in, &out);
     if (status != STATUS_DONE)
         return status;
     if (out.topics_count != 1)
@@ -67,13 +67,13 @@ static bool deletion_is_off(struct cluster *c)
     const struct describe_configs_config *found;
     struct slice broker = arena_printf(&c->arena, "%d", c->nodes.items[0].id);
     return config_peek(c, RESOURCE_BROKER, broker, SLICE("delete.topic.enable"), &found) &&
-           found != NULL && slice_equal_any_case(found->value, SLICE("false"));
+           found != nullptr && slice_equal_any_case(found->value, SLICE("false"));
 }
 
 int own_topic_prepare(struct own_topic *t, struct cluster *c, const struct args *a,
                       const struct plan *p)
 {
-    const char *prefix = arg(a, "prefix") != NULL ? arg(a, "prefix") : "millrace-bench-";
+    const char *prefix = arg(a, "prefix") != nullptr ? arg(a, "prefix") : "millrace-bench-";
     uint64_t chance;
     rng_system_bytes(&chance, sizeof(chance));
     t->wanted = (struct create_topics_topic){

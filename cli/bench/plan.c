@@ -42,7 +42,7 @@ const char *plan_rates_read(struct plan *p, const char *list)
             return "takes at most 32 rates";
         p->rates[p->rates_count++] = before = rate;
     }
-    return NULL;
+    return nullptr;
 }
 
 static int64_t warm_up_records(const struct plan *p, int64_t rate)

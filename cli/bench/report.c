@@ -18,7 +18,7 @@ static const struct {
 static const struct {
     const char *word, *sentence;
 } VERDICTS[] = {
-    [VERDICT_KEPT_UP] = {NULL, NULL},
+    [VERDICT_KEPT_UP] = {nullptr, nullptr},
     [VERDICT_CLUSTER] = {"cluster", "the cluster, or the network to it, did not keep up"},
     [VERDICT_QUOTA] = {"quota", "a quota of the cluster held the command back"},
     [VERDICT_COMMAND] = {"command", "this command did not keep up. The cluster may take more"},

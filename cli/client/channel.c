@@ -40,7 +40,7 @@ static int tls_result(struct channel *c, int returned)
 /* Returns the number of bytes, 0 if the socket is not ready, or -errno. */
 static ssize_t some_sent(struct channel *c, const uint8_t *data, size_t size)
 {
-    if (c->ssl != NULL) {
+    if (c->ssl != nullptr) {
         ERR_clear_error();
         errno = 0;
         int n = SSL_write(c->ssl, data, (int)MIN(size, (size_t)INT32_MAX));
@@ -52,7 +52,7 @@ static ssize_t some_sent(struct channel *c, const uint8_t *data, size_t size)
 
 static ssize_t some_received(struct channel *c, uint8_t *data, size_t size)
 {
-    if (c->ssl != NULL) {
+    if (c->ssl != nullptr) {
         ERR_clear_error();
         errno = 0;
         int n = SSL_read(c->ssl, data, (int)MIN(size, (size_t)INT32_MAX));
@@ -112,7 +112,7 @@ void channel_send(struct channel *c, int16_t api_key, int16_t version, const voi
 {
     c->api = api_find(api_key);
     c->version = version;
-    CHECK(c->api != NULL);
+    CHECK(c->api != nullptr);
     buffer_clear(&c->in);
     c->expected = 0;
     c->behind = 0;
@@ -127,7 +127,7 @@ bool channel_has_sent(const struct channel *c)
 
 void channel_send_behind(struct channel *c, int16_t api_key, int16_t version, const void *in)
 {
-    if (c->api == NULL) {
+    if (c->api == nullptr) {
         channel_send(c, api_key, version, in);
         return;
     }
@@ -143,7 +143,7 @@ static int decode(struct channel *c, struct slice frame, struct arena *arena, vo
         c->behind--;
         c->in.size = c->expected = 0; /* the bytes stay until the next turn */
     } else {
-        c->api = NULL;
+        c->api = nullptr;
     }
     frame = slice_of(frame.data + FRAME_LENGTH_SIZE, frame.size - FRAME_LENGTH_SIZE);
     return exchange_decode(&e, frame, arena, out);
@@ -200,7 +200,7 @@ static bool passes_only_kafka(struct channel *c)
  * is what closed `c`, it gets a new connection. */
 static bool proxy_find(struct channel *c)
 {
-    struct channel *probe = NULL, *fresh = NULL;
+    struct channel *probe = nullptr, *fresh = nullptr;
     struct login_rules rules = c->rules;
     struct buffer why = {0};
     rules.connect_ms = MIN(rules.connect_ms, PROBE_MS);
@@ -210,7 +210,7 @@ static bool proxy_find(struct channel *c)
         struct channel closed = *c;
         c->fd = fresh->fd;
         c->ssl = fresh->ssl;
-        c->api = NULL;
+        c->api = nullptr;
         c->wants_write = false;
         c->behind_proxy = true;
         fresh->fd = closed.fd;
@@ -229,7 +229,7 @@ int channel_ask(struct channel *c, int16_t api_key, int16_t version, const void 
     if (is_own && c->behind_proxy)
         return -ENOTSUP;
     int rc = ask(c, api_key, version, in, arena, out, timeout_ms);
-    return is_own && is_closed(rc) && c->versions != NULL && proxy_find(c) ? -ENOTSUP : rc;
+    return is_own && is_closed(rc) && c->versions != nullptr && proxy_find(c) ? -ENOTSUP : rc;
 }
 
 const char *channel_error(int rc)
@@ -266,7 +266,7 @@ int16_t channel_version(const struct channel *c, int16_t api_key, int16_t versio
 {
     if (c->behind_proxy && api_key >= FIRST_OWN_KEY)
         return -1;
-    return c->versions != NULL ? versions_choose(c->versions, api_key, version_max) : -1;
+    return c->versions != nullptr ? versions_choose(c->versions, api_key, version_max) : -1;
 }
 
 /* --- connecting --- */
@@ -294,7 +294,7 @@ static int connect_to(struct channel *c, const struct addrinfo *a, int64_t deadl
 
 static int connect_any(struct channel *c, int64_t deadline_ms, struct buffer *why)
 {
-    struct addrinfo hints = {.ai_socktype = SOCK_STREAM}, *found = NULL;
+    struct addrinfo hints = {.ai_socktype = SOCK_STREAM}, *found = nullptr;
     char port[16];
     snprintf(port, sizeof(port), "%d", c->port);
     int rc = getaddrinfo(c->host, port, &hints, &found);
@@ -303,7 +303,7 @@ static int connect_any(struct channel *c, int64_t deadline_ms, struct buffer *wh
         return -EHOSTUNREACH;
     }
     rc = -EHOSTUNREACH;
-    for (const struct addrinfo *a = found; a != NULL && rc < 0; a = a->ai_next)
+    for (const struct addrinfo *a = found; a != nullptr && rc < 0; a = a->ai_next)
         rc = connect_to(c, a, deadline_ms);
     freeaddrinfo(found);
     if (rc < 0)
@@ -326,7 +326,7 @@ static int encrypt(const struct login_rules *r, struct channel *c, int64_t deadl
         return 0;
     long check = SSL_get_verify_result(c->ssl);
     unsigned long error = ERR_peek_last_error();
-    const char *reason = error != 0 ? ERR_reason_error_string(error) : NULL;
+    const char *reason = error != 0 ? ERR_reason_error_string(error) : nullptr;
     if (check != X509_V_OK)
         buffer_printf(why, "its certificate is not trusted: %s%s",
                       X509_verify_cert_error_string(check),
@@ -336,16 +336,16 @@ static int encrypt(const struct login_rules *r, struct channel *c, int64_t deadl
                           ? ". --ca FILE names the authority to trust"
                           : "");
     else
-        buffer_printf(why, "no TLS: %s", reason != NULL ? reason : strerror(-rc));
+        buffer_printf(why, "no TLS: %s", reason != nullptr ? reason : strerror(-rc));
     return rc;
 }
 
 /* The broker's TLS alert says more, but often it is lost when the connection is closed. */
 static const char *reason_to_close(const struct channel *c)
 {
-    if (c->ssl == NULL)
+    if (c->ssl == nullptr)
         return "If it wants TLS, add --tls";
-    if (SSL_get_certificate(c->ssl) != NULL)
+    if (SSL_get_certificate(c->ssl) != nullptr)
         return "Perhaps it does not trust this certificate";
     return "If it wants a certificate, add --cert FILE. A password may need another port";
 }
@@ -365,7 +365,7 @@ static int versions_ask(const struct login_rules *r, struct channel *c, struct b
     }
     if (rc == -EBADMSG)
         buffer_printf(why, "it does not speak Kafka's protocol%s",
-                      r->tls == NULL ? ", or only with TLS" : "");
+                      r->tls == nullptr ? ", or only with TLS" : "");
     else if (is_closed(rc))
         buffer_printf(why, "it closed the connection. %s", reason_to_close(c));
     else if (rc < 0)
@@ -387,7 +387,7 @@ int channel_open(const struct login_rules *r, const char *host, int32_t port, st
     int rc = connect_any(c, deadline_ms, why);
     int64_t connected_ms = clock_monotonic_ms();
     size_t said = why->size;
-    if (rc == 0 && r->tls != NULL)
+    if (rc == 0 && r->tls != nullptr)
         rc = encrypt(r, c, deadline_ms, why);
     if (rc == 0)
         rc = versions_ask(r, c, why);
@@ -396,7 +396,7 @@ int channel_open(const struct login_rules *r, const char *host, int32_t port, st
         buffer_printf(why, "it took the connection, and closed it later without an answer");
         rc = -ETIMEDOUT;
     }
-    if (rc == 0 && r->sasl != NULL)
+    if (rc == 0 && r->sasl != nullptr)
         rc = login(r, c, why);
     if (rc < 0) {
         channel_close(c);
@@ -408,7 +408,7 @@ int channel_open(const struct login_rules *r, const char *host, int32_t port, st
 
 void channel_close(struct channel *c)
 {
-    if (c == NULL)
+    if (c == nullptr)
         return;
     SSL_free(c->ssl);
     if (c->fd >= 0)

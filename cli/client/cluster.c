@@ -21,12 +21,12 @@ int cluster_prepare(struct cluster *c)
     int status = login_rules_read(&c->rules, &c->settings);
     c->rules.awaits_start = c->awaits_start;
     const char *servers = setting(&c->settings, "bootstrap.servers");
-    struct slice rest = slice_from_text(servers != NULL ? servers : "127.0.0.1:9092"), entry;
+    struct slice rest = slice_from_text(servers != nullptr ? servers : "127.0.0.1:9092"), entry;
     c->servers.count = 0;
     while (status == STATUS_DONE && address_next(&rest, &entry)) {
         struct address a;
         bool valid = address_of_broker(entry, ADDRESS_KAFKA_PORT, &a);
-        if (valid && (c->rules.tls != NULL || !address_asks_for_tls(&a)))
+        if (valid && (c->rules.tls != nullptr || !address_asks_for_tls(&a)))
             vec_push(&c->servers, a);
         else
             status = say(c->servers.count > 0 ? STATUS_DONE : STATUS_USAGE, "\"" SLICE_FMT "\" %s",
@@ -89,7 +89,7 @@ void cluster_stop(struct cluster *c)
     vec_deinit(&c->nodes);
     vec_deinit(&c->servers);
     channel_close(c->first);
-    c->first = NULL;
+    c->first = nullptr;
     tls_context_free(c->rules.tls);
     arena_deinit(&c->arena);
 }
@@ -99,12 +99,12 @@ void cluster_stop(struct cluster *c)
 static struct channel *connect_within(const struct cluster *c, const char *host, int32_t port,
                                       int64_t timeout_ms)
 {
-    struct channel *channel = NULL;
+    struct channel *channel = nullptr;
     struct buffer why = {0};
     struct login_rules rules = c->rules;
     rules.connect_ms = MIN(rules.connect_ms, timeout_ms);
     if (channel_open(&rules, host, port, &channel, &why) < 0)
-        channel = NULL;
+        channel = nullptr;
     buffer_deinit(&why);
     return channel;
 }
@@ -117,12 +117,12 @@ static struct channel *connect_again(const struct cluster *c, const char *host, 
 /* Connects to the next broker that answers. */
 static bool first_again(struct cluster *c)
 {
-    for (size_t i = 0; c->first == NULL && i < c->nodes.count; i++)
+    for (size_t i = 0; c->first == nullptr && i < c->nodes.count; i++)
         c->first = connect_again(c, c->nodes.items[i].host, c->nodes.items[i].port);
     /* A cluster that starts may not have named its brokers yet. */
-    for (size_t i = 0; c->first == NULL && c->nodes.count == 0 && i < c->servers.count; i++)
+    for (size_t i = 0; c->first == nullptr && c->nodes.count == 0 && i < c->servers.count; i++)
         c->first = connect_again(c, c->servers.items[i].host, c->servers.items[i].port);
-    return c->first != NULL;
+    return c->first != nullptr;
 }
 
 int16_t cluster_version(const struct channel *channel, int16_t api_key, int16_t version_max)
@@ -138,9 +138,9 @@ int16_t cluster_version(const struct channel *channel, int16_t api_key, int16_t 
 int cluster_ask(struct cluster *c, struct channel *channel, int16_t api_key, int16_t version_max,
                 const void *in, void *out)
 {
-    if (channel == NULL && c->first == NULL && !first_again(c))
+    if (channel == nullptr && c->first == nullptr && !first_again(c))
         return say(STATUS_UNREACHED, "no broker answers any more");
-    channel = channel != NULL ? channel : c->first;
+    channel = channel != nullptr ? channel : c->first;
     int16_t version = cluster_version(channel, api_key, version_max);
     if (version < 0)
         return STATUS_REFUSED;
@@ -148,7 +148,7 @@ int cluster_ask(struct cluster *c, struct channel *channel, int16_t api_key, int
     int64_t default_ms = MAX((int64_t)REQUEST_TIMEOUT_MS, c->wait_ms);
     int rc = channel_ask_any(channel, api_key, version, in, &c->arena, out,
                              setting_number(&c->settings, "request.timeout.ms", default_ms));
-    bool unknown = (rc == -ECONNRESET || rc == -EPROTO) && c->rules.sasl == NULL;
+    bool unknown = (rc == -ECONNRESET || rc == -EPROTO) && c->rules.sasl == nullptr;
     return rc == 0 ? STATUS_DONE
                    : say(STATUS_UNREACHED, "the broker at %s:%d did not answer %s: %s%s",
                          channel->host, channel->port, api_find(api_key)->name, channel_error(rc),
@@ -162,13 +162,13 @@ struct cluster_node *cluster_node(struct cluster *c, int32_t node_id)
     FOR_EACH (node, c->nodes.items, c->nodes.count)
         if (node->id == node_id)
             return node;
-    return NULL;
+    return nullptr;
 }
 
 static void learn(struct cluster *c, int32_t id, struct slice host, int32_t port)
 {
     struct cluster_node *node = cluster_node(c, id);
-    if (node == NULL) {
+    if (node == nullptr) {
         struct cluster_node new = {.id = id, .host = slice_to_text(host), .port = port};
         vec_push(&c->nodes, new);
     } else if (!slice_equals_text(host, node->host) || node->port != port) {
@@ -183,9 +183,9 @@ int cluster_connect(struct cluster *c, int32_t node_id, struct channel **out)
 {
     struct cluster_node *node = cluster_node(c, node_id);
     struct buffer why = {0};
-    if (node == NULL)
+    if (node == nullptr)
         return say(STATUS_UNREACHED, "broker %d is down or unknown", node_id);
-    int rc = node->channel != NULL
+    int rc = node->channel != nullptr
                  ? 0
                  : channel_open(&c->rules, node->host, node->port, &node->channel, &why);
     *out = node->channel;
@@ -203,7 +203,7 @@ int cluster_connect(struct cluster *c, int32_t node_id, struct channel **out)
 
 void pause_ms(int ms)
 {
-    poll(NULL, 0, ms);
+    poll(nullptr, 0, ms);
 }
 
 bool cluster_again(int16_t error_code, int64_t deadline_ms)
@@ -221,7 +221,7 @@ int cluster_coordinator(struct cluster *c, struct slice group, struct channel **
     struct find_coordinator_coordinator *one;
     int64_t deadline_ms = clock_monotonic_ms() + COORDINATOR_MS;
     do {
-        int status = cluster_ask(c, NULL, API_FIND_COORDINATOR, INT16_MAX, &in, &found);
+        int status = cluster_ask(c, nullptr, API_FIND_COORDINATOR, INT16_MAX, &in, &found);
         if (status != STATUS_DONE)
             return status;
         one = found.coordinators;
@@ -277,7 +277,7 @@ static const struct metadata_broker *other_next(struct cluster *c,
         if (b->node_id != m->left_behind)
             return b;
     }
-    return NULL;
+    return nullptr;
 }
 
 /* A broker that is left behind may not know the leaders. Another one that does becomes the first,
@@ -288,14 +288,14 @@ static void first_replace(struct cluster *c, const struct metadata_request *in,
 {
     int64_t began_ms = clock_monotonic_ms();
     bool is_due = out->left_behind >= 0 && began_ms >= c->replace_ms;
-    const struct metadata_broker *b = is_due ? other_next(c, out) : NULL;
-    if (b == NULL)
+    const struct metadata_broker *b = is_due ? other_next(c, out) : nullptr;
+    if (b == nullptr)
         return;
     char *host = slice_to_text(b->host);
     struct channel *other = connect_within(c, host, b->port, REPLACE_MS);
     free(host);
     struct metadata_response better;
-    if (other == NULL || !metadata_try(c, other, in, &better) || better.left_behind >= 0) {
+    if (other == nullptr || !metadata_try(c, other, in, &better) || better.left_behind >= 0) {
         channel_close(other);
         c->replace_ms = began_ms + (clock_monotonic_ms() - began_ms) * (1 + REPLACE_PAUSES);
         return;
@@ -308,7 +308,7 @@ static void first_replace(struct cluster *c, const struct metadata_request *in,
 static int leaders_ask(struct cluster *c, const struct metadata_request *in,
                        struct metadata_response *out)
 {
-    int status = cluster_ask(c, NULL, API_METADATA, METADATA_VERSION, in, out);
+    int status = cluster_ask(c, nullptr, API_METADATA, METADATA_VERSION, in, out);
     if (status == STATUS_DONE) {
         first_replace(c, in, out);
         brokers_take(c, out);
@@ -320,7 +320,7 @@ int cluster_metadata(struct cluster *c, const struct slice *names, int32_t count
                      struct metadata_response *out)
 {
     struct metadata_request in = question(c, names, count);
-    int status = cluster_ask(c, NULL, API_METADATA, METADATA_VERSION, &in, out);
+    int status = cluster_ask(c, nullptr, API_METADATA, METADATA_VERSION, &in, out);
     if (status == STATUS_DONE)
         brokers_take(c, out);
     return status;
@@ -385,21 +385,21 @@ bool cluster_metadata_again(struct cluster *c, const struct slice *names, int32_
         return true;
     }
     channel_close(c->first);
-    c->first = NULL;
+    c->first = nullptr;
     return false;
 }
 
 bool cluster_stream(struct cluster *c, struct cluster_node *node)
 {
-    if (node->stream == NULL)
+    if (node->stream == nullptr)
         node->stream = connect_again(c, node->host, node->port);
-    return node->stream != NULL;
+    return node->stream != nullptr;
 }
 
 void cluster_stream_close(struct cluster_node *node)
 {
     channel_close(node->stream);
-    node->stream = NULL;
+    node->stream = nullptr;
 }
 
 struct pollfd *cluster_wait(const struct cluster *c, int input_fd, int wait_ms)
@@ -414,12 +414,12 @@ struct pollfd *cluster_wait_us(const struct cluster *c, int input_fd, int64_t wa
     struct pollfd *waits = mem_zalloc(sizeof(*waits) * (count + 1));
     for (size_t i = 0; i < count; i++) {
         const struct channel *stream = c->nodes.items[i].stream;
-        bool asked = stream != NULL && stream->api != NULL;
+        bool asked = stream != nullptr && stream->api != nullptr;
         waits[i].fd = asked ? stream->fd : -1;
         waits[i].events = asked ? channel_events(stream) : 0;
     }
     waits[count] = (struct pollfd){.fd = input_fd, .events = POLLIN};
-    if (ppoll(waits, count + 1, wait_us >= 0 ? &wait : NULL, NULL) < 0) /* a signal */
+    if (ppoll(waits, count + 1, wait_us >= 0 ? &wait : nullptr, nullptr) < 0) /* a signal */
         for (size_t i = 0; i <= count; i++)
             waits[i].revents = 0;
     return waits;

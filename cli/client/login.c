@@ -23,15 +23,15 @@ static int tls_read(struct login_rules *r, struct settings *s)
     struct buffer why = {0};
     const char *wrong;
     while (
-        (wrong = settings_tls(s, &r->tls, &why)) != NULL &&
+        (wrong = settings_tls(s, &r->tls, &why)) != nullptr &&
         (strcmp(wrong, "ssl.cipher.suites") == 0 || strcmp(wrong, "ssl.enabled.protocols") == 0)) {
         say(STATUS_DONE, SLICE_FMT ". It is ignored", SLICE_ARG(buffer_slice(&why)));
         buffer_clear(&why);
         settings_put(s, wrong, "");
     }
-    if (wrong == NULL && setting(s, "ssl.crl.location") != NULL)
+    if (wrong == nullptr && setting(s, "ssl.crl.location") != nullptr)
         tls_revoked_require_list(r->tls);
-    return settings_say(wrong != NULL ? -EINVAL : 0, &why);
+    return settings_say(wrong != nullptr ? -EINVAL : 0, &why);
 }
 
 /* --- credentials --- */
@@ -42,19 +42,19 @@ static char *password_ask(const char *user)
     struct termios shown, hidden;
     char line[512];
     FILE *terminal = fopen("/dev/tty", "r+e");
-    if (terminal == NULL || tcgetattr(fileno(terminal), &shown) < 0)
-        return NULL;
+    if (terminal == nullptr || tcgetattr(fileno(terminal), &shown) < 0)
+        return nullptr;
     hidden = shown;
     hidden.c_lflag &= ~(tcflag_t)ECHO;
     fprintf(terminal, "Password of %s: ", user);
     fflush(terminal);
     tcsetattr(fileno(terminal), TCSAFLUSH, &hidden);
-    bool given = fgets(line, sizeof(line), terminal) != NULL;
+    bool given = fgets(line, sizeof(line), terminal) != nullptr;
     tcsetattr(fileno(terminal), TCSAFLUSH, &shown);
     fputc('\n', terminal);
     fclose(terminal);
     line[given ? strcspn(line, "\r\n") : 0] = '\0';
-    char *password = given ? mem_strdup(line) : NULL;
+    char *password = given ? mem_strdup(line) : nullptr;
     OPENSSL_cleanse(line, sizeof(line));
     return password;
 }
@@ -64,10 +64,10 @@ static int token_read(struct login_rules *r, struct settings *s)
 {
     struct buffer why = {0}, message = {0};
     const char *variable = getenv("MILLRACE_PASSWORD");
-    if (variable != NULL && setting(s, "sasl.oauthbearer.client.secret") == NULL)
+    if (variable != nullptr && setting(s, "sasl.oauthbearer.client.secret") == nullptr)
         settings_put(s, "sasl.oauthbearer.client.secret", variable);
     r->token = client_token_new(s, &why);
-    int rc = r->token != NULL ? client_token_message(r->token, &message, &why) : -EINVAL;
+    int rc = r->token != nullptr ? client_token_message(r->token, &message, &why) : -EINVAL;
     int status = settings_say(rc, &why);
     text_wipe(&message);
     return rc == -EACCES ? STATUS_DENIED : rc == -EIO ? STATUS_UNREACHED : status;
@@ -78,7 +78,7 @@ static int credentials_read(struct login_rules *r, struct settings *s)
     struct buffer why = {0};
     char *path = jaas_file_path();
     int rc = settings_mechanism(s, &r->sasl, &why);
-    if (rc == 0 && (setting(s, "sasl.username") == NULL || settings_want_token(s)))
+    if (rc == 0 && (setting(s, "sasl.username") == nullptr || settings_want_token(s)))
         rc = settings_jaas(s, path, s, &why);
     free(path);
     if (settings_say(rc, &why) != STATUS_DONE)
@@ -87,17 +87,17 @@ static int credentials_read(struct login_rules *r, struct settings *s)
         return token_read(r, s);
     r->user = setting(s, "sasl.username");
     r->password = setting(s, "sasl.password");
-    if (r->user == NULL)
+    if (r->user == nullptr)
         return say(STATUS_USAGE,
                    "the user is missing. Add --user NAME, or sasl.username to the profile");
     char *variable = getenv("MILLRACE_PASSWORD");
-    if (r->password == NULL && variable != NULL) {
+    if (r->password == nullptr && variable != nullptr) {
         variable[strcspn(variable, "\r\n")] = '\0'; /* from a file that was saved on Windows */
         r->password = variable;
     }
-    if (r->password == NULL)
+    if (r->password == nullptr)
         r->password = password_ask(r->user);
-    if (r->password == NULL)
+    if (r->password == nullptr)
         return say(STATUS_USAGE,
                    "%s has no password: set MILLRACE_PASSWORD, or sasl.password in the profile",
                    r->user);
@@ -144,7 +144,7 @@ static int exchange(const struct login_rules *r, const char *secret, struct chan
 
 int login(const struct login_rules *r, struct channel *c, struct buffer *why)
 {
-    if (r->token == NULL)
+    if (r->token == nullptr)
         return exchange(r, r->password, c, why);
     struct buffer message = {0};
     int rc = client_token_message(r->token, &message, why);

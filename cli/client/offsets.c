@@ -45,7 +45,7 @@ static int16_t leader_in(struct cluster *c, const struct metadata_response *m, s
                 place->leader = partition->leader_id;
         if (topic->error_code != ERR_NONE)
             return topic->error_code;
-        return cluster_node(c, place->leader) != NULL ? ERR_NONE : ERR_LEADER_NOT_AVAILABLE;
+        return cluster_node(c, place->leader) != nullptr ? ERR_NONE : ERR_LEADER_NOT_AVAILABLE;
     }
     return ERR_UNKNOWN_TOPIC_OR_PARTITION;
 }
@@ -84,13 +84,13 @@ static int ask(struct cluster *c, int32_t leader, struct place *places, size_t c
 {
     struct list_offsets_request in = {.replica_id = -1, .isolation_level = isolation};
     struct list_offsets_response out;
-    struct list_offsets_topic *topic = NULL;
+    struct list_offsets_topic *topic = nullptr;
     struct channel *channel;
     in.topics = list_offsets_topic_array(&c->arena, (int32_t)count);
     FOR_EACH (place, places, count) {
         if (place->leader != leader || place->error_code != ERR_NONE)
             continue;
-        if (topic == NULL || !slice_equal(topic->name, place->topic)) {
+        if (topic == nullptr || !slice_equal(topic->name, place->topic)) {
             topic = &in.topics[in.topics_count++];
             topic->name = place->topic;
             topic->partitions = list_offsets_partition_array(&c->arena, (int32_t)count);

@@ -25,8 +25,8 @@ static void escaped_append(struct buffer *b, const char *text, bool is_key)
 static bool is_relative_path(const struct property *it)
 {
     const char *dot = strrchr(it->key, '.');
-    return dot != NULL && strcmp(dot, ".location") == 0 && strchr("/$", it->value[0]) == NULL &&
-           strcmp(it->value, "probe") != 0;
+    return dot != nullptr && strcmp(dot, ".location") == 0 &&
+           strchr("/$", it->value[0]) == nullptr && strcmp(it->value, "probe") != 0;
 }
 
 static int text_make(const struct settings *s, struct buffer *text)
@@ -36,7 +36,7 @@ static int text_make(const struct settings *s, struct buffer *text)
         escaped_append(text, it->key, true);
         buffer_append(text, "=", 1);
         if (is_relative_path(it)) {
-            if (getcwd(folder, sizeof(folder)) == NULL)
+            if (getcwd(folder, sizeof(folder)) == nullptr)
                 return say_unread("the current folder", strerror(errno));
             escaped_append(text, folder, false);
             buffer_append(text, "/", 1);
@@ -50,7 +50,7 @@ static int text_make(const struct settings *s, struct buffer *text)
 /* Only its owner may read the file, because it may get a password. Returns 0 or -errno. */
 static int file_create(char *path, struct slice text)
 {
-    for (char *slash = path; (slash = strchr(slash + 1, '/')) != NULL; *slash = '/') {
+    for (char *slash = path; (slash = strchr(slash + 1, '/')) != nullptr; *slash = '/') {
         *slash = '\0';
         mkdir(path, 0700); /* open() reports a failure */
     }
@@ -69,7 +69,7 @@ static int file_create(char *path, struct slice text)
 static bool file_has(const char *path, struct slice text)
 {
     struct buffer found = {0};
-    bool same = text_file_read(path, &found) == NULL && slice_equal(buffer_slice(&found), text);
+    bool same = text_file_read(path, &found) == nullptr && slice_equal(buffer_slice(&found), text);
     text_wipe(&found);
     return same;
 }
@@ -79,9 +79,9 @@ int run_profile_create(struct cluster *c, const struct args *a)
     const char *name = a->words.items[0];
     char path[PATH_MAX];
     struct buffer text = {0};
-    if (*name == '\0' || strchr(name, '/') != NULL)
+    if (*name == '\0' || strchr(name, '/') != nullptr)
         return say(STATUS_USAGE, "\"%s\" cannot be the name of a profile's file", name);
-    if (setting(&c->settings, "bootstrap.servers") == NULL)
+    if (setting(&c->settings, "bootstrap.servers") == nullptr)
         return say(STATUS_USAGE, "a profile needs a broker. Add --bootstrap-server HOST:PORT");
     settings_profile_path(name, path, sizeof(path));
     int status = text_make(&c->settings, &text);

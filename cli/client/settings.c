@@ -54,7 +54,7 @@ static bool is_one_of(const char *words, const char *value)
 static int word_check(const struct settings *s, const char *const row[2], int status)
 {
     const char *value = setting(s, row[0]);
-    if (value == NULL || is_one_of(row[1], value))
+    if (value == nullptr || is_one_of(row[1], value))
         return STATUS_DONE;
     if (strcmp(row[0], "auto.offset.reset") == 0 && strncmp(value, "by_duration:", 12) == 0)
         return STATUS_DONE; /* the consumer refuses it */
@@ -90,7 +90,7 @@ int settings_check(struct settings *s)
         return STATUS_USAGE;
     FOR_EACH (key, NUMBERS, ARRAY_COUNT(NUMBERS)) {
         int64_t number = setting_number(s, *key, -1);
-        if (setting(s, *key) == NULL || (number >= 0 && number <= INT32_MAX))
+        if (setting(s, *key) == nullptr || (number >= 0 && number <= INT32_MAX))
             continue;
         say(STATUS_DONE, "%s=%s is not a whole number from 0 to %d, and is ignored", *key,
             setting(s, *key), INT32_MAX);
@@ -98,10 +98,10 @@ int settings_check(struct settings *s)
     }
     for (size_t i = 0; i < ARRAY_COUNT(WORDS); i++) {
         const char *value = setting(s, WORDS[i][0]);
-        if (value != NULL && strcmp(WORDS[i][1], "true false") == 0 &&
+        if (value != nullptr && strcmp(WORDS[i][1], "true false") == 0 &&
             is_one_of("t 1 f 0", value)) /* as in librdkafka */
             settings_put(s, WORDS[i][0], is_one_of("t 1", value) ? "true" : "false");
-        else if (value != NULL && is_one_of("\"\" ''", value))
+        else if (value != nullptr && is_one_of("\"\" ''", value))
             quotes_drop(s, WORDS[i][0]);
         word_check(s, WORDS[i], STATUS_DONE);
     }
@@ -111,11 +111,11 @@ int settings_check(struct settings *s)
 int settings_put_pair(struct settings *s, const char *pair)
 {
     const char *equals = strchr(pair, '=');
-    if (equals == NULL || equals == pair)
+    if (equals == nullptr || equals == pair)
         return say(STATUS_USAGE, "\"%s\" is not a setting. Write it as key=value", pair);
     char *key = slice_to_text(slice_of(pair, (size_t)(equals - pair)));
     const char *advice = habit_of_property(key);
-    if (advice != NULL)
+    if (advice != nullptr)
         say(STATUS_DONE, "%s has no effect here. %s", key, advice);
     else if (!setting_is_used(key) && !sr_setting_is_known(key))
         say(STATUS_DONE, "%s has no effect here", key);
@@ -132,10 +132,11 @@ int settings_read(struct settings *s, const char *path)
 void settings_profile_path(const char *name, char *path, size_t size)
 {
     const char *base = getenv("XDG_CONFIG_HOME"), *home = getenv("HOME");
-    if (base != NULL && *base != '\0')
+    if (base != nullptr && *base != '\0')
         snprintf(path, size, "%s/millrace/%s.properties", base, name);
     else
-        snprintf(path, size, "%s/.config/millrace/%s.properties", home != NULL ? home : "", name);
+        snprintf(path, size, "%s/.config/millrace/%s.properties", home != nullptr ? home : "",
+                 name);
 }
 
 int settings_read_profile(struct settings *s, const char *name)

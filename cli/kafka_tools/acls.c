@@ -36,7 +36,7 @@ static int operations_read(const struct tool_call *t, unsigned *out)
 {
     const char *text;
     *out = call_has(t, "operation") ? 0 : BIT(ALL);
-    for (size_t at = 0; (text = call_next(t, "operation", &at)) != NULL;) {
+    for (size_t at = 0; (text = call_next(t, "operation", &at)) != nullptr;) {
         enum acl_operation it = ACL_ALL;
         while (it <= ACL_TWO_PHASE_COMMIT &&
                !acl_word_is(slice_from_text(text), acl_operation_name(it)))
@@ -62,10 +62,10 @@ static const char *options_check(const struct tool_call *t)
     if (call_has(t, "idempotent") && !producer)
         return "--idempotent needs --producer";
     FOR_EACH (given, t->given.items, t->given.count)
-        if (strstr(given->option->names, "principal") != NULL &&
-            !call_is(given, "user-principal") && strchr(given->value, ':') == NULL)
+        if (strstr(given->option->names, "principal") != nullptr &&
+            !call_is(given, "user-principal") && strchr(given->value, ':') == nullptr)
             return "write a principal as User:NAME";
-    return NULL;
+    return nullptr;
 }
 
 /* Calls `act` for each resource on the command line. With NULL it only checks them. */
@@ -73,20 +73,20 @@ static int resources_each(struct tool_call *t, resource_act *act)
 {
     const char *text = call_value(t, "resource-pattern-type"), *error = options_check(t);
     bool producer = call_has(t, "producer"), consumer = call_has(t, "consumer");
-    struct acl acl = {.pattern = text == NULL ? ACL_LITERAL : 0};
+    struct acl acl = {.pattern = text == nullptr ? ACL_LITERAL : 0};
     unsigned named;
-    for (uint8_t i = ACL_ANY_PATTERN; text != NULL && i <= ACL_PREFIXED; i++)
+    for (uint8_t i = ACL_ANY_PATTERN; text != nullptr && i <= ACL_PREFIXED; i++)
         acl.pattern = acl_word_is(slice_from_text(text), PATTERNS[i]) ? i : acl.pattern;
-    if (error == NULL && acl.pattern == 0)
+    if (error == nullptr && acl.pattern == 0)
         error = "--resource-pattern-type takes literal, prefixed, match or any";
-    if (error == NULL && acl.pattern < ACL_LITERAL && strcmp(t->action->name, "add") == 0)
+    if (error == nullptr && acl.pattern < ACL_LITERAL && strcmp(t->action->name, "add") == 0)
         error = "a new ACL is literal or prefixed";
-    if (error != NULL)
+    if (error != nullptr)
         return say(STATUS_USAGE, "%s", error);
     int status = operations_read(t, &named);
     FOR_EACH (kind, KINDS, ARRAY_COUNT(KINDS))
         for (size_t at = 0;
-             status == STATUS_DONE && (text = call_next(t, kind->option, &at)) != NULL;) {
+             status == STATUS_DONE && (text = call_next(t, kind->option, &at)) != nullptr;) {
             struct acl one = acl;
             unsigned operations = !producer && !consumer ? named
                                                          : (producer ? kind->producer : 0) |
@@ -96,13 +96,13 @@ static int resources_each(struct tool_call *t, resource_act *act)
                                                      : slice_trim(slice_from_text(text));
             one.pattern = kind->resource == ACL_CLUSTER ? ACL_LITERAL : one.pattern;
             if (one.pattern != acl.pattern && strcmp(kind->option, "cluster") == 0) {
-                if (act == NULL)
+                if (act == nullptr)
                     say(STATUS_DONE, "--cluster counts only with the pattern type literal");
             } else if ((operations & ~(kind->allowed | BIT(ALL))) != 0)
                 status = say(STATUS_USAGE, "an --operation does not apply to --%s", kind->option);
             else if (one.name.size == 0 && strcmp(t->action->name, "add") == 0)
                 status = say(STATUS_USAGE, "--%s is empty", kind->option);
-            else if (act != NULL && operations != 0)
+            else if (act != nullptr && operations != 0)
                 status = act(t, one, operations);
         }
     return status;
@@ -113,7 +113,7 @@ static bool has_resource(const struct tool_call *t)
     const char *pattern = call_value(t, "resource-pattern-type");
     return call_count(t, "topic group transactional-id delegation-token user-principal") > 0 ||
            (call_has(t, "cluster") &&
-            (pattern == NULL || acl_word_is(slice_from_text(pattern), "LITERAL")));
+            (pattern == nullptr || acl_word_is(slice_from_text(pattern), "LITERAL")));
 }
 
 static void entry_add(struct acls *e, struct acl acl)
@@ -136,8 +136,8 @@ static struct acls entries_make(const struct tool_call *t, struct acl acl, unsig
         size_t at = 0;
         acl.permission = allows ? ACL_ALLOW : ACL_DENY;
         acl.principal = slice_trim(slice_from_text(given->value));
-        for (const char *host = call_has(t, hosts) ? call_next(t, hosts, &at) : "*"; host != NULL;
-             host = call_next(t, hosts, &at)) {
+        for (const char *host = call_has(t, hosts) ? call_next(t, hosts, &at) : "*";
+             host != nullptr; host = call_next(t, hosts, &at)) {
             acl.host = slice_trim(slice_from_text(host));
             for (acl.operation = ACL_ALL; acl.operation <= ACL_TWO_PHASE_COMMIT; acl.operation++)
                 if ((operations & 1u << acl.operation) != 0)
@@ -207,7 +207,7 @@ static int change(struct tool_call *t, resource_act *act)
 {
     if (!has_resource(t))
         return say(STATUS_USAGE, "name a resource, such as --topic, --group or --cluster");
-    return resources_each(t, NULL) || call_connect(t) ? STATUS_REFUSED : resources_each(t, act);
+    return resources_each(t, nullptr) || call_connect(t) ? STATUS_REFUSED : resources_each(t, act);
 }
 
 static int add(struct tool_call *t)
@@ -259,30 +259,30 @@ static int resource_list(struct tool_call *t, struct acl resource, unsigned oper
 /* `principal` is null for all. */
 static void listed_print(struct tool_call *t, struct slice principal)
 {
-    const struct acl *last = NULL;
+    const struct acl *last = nullptr;
     FOR_EACH (acl, listed.list.items, listed.list.count) {
         if (!slice_is_null(principal) && !slice_equal(acl->principal, principal))
             continue;
-        if (last == NULL || last->resource != acl->resource || last->pattern != acl->pattern ||
+        if (last == nullptr || last->resource != acl->resource || last->pattern != acl->pattern ||
             !slice_equal(last->name, acl->name))
-            print_text("%sCurrent ACLs for resource `" SLICE_FMT "`:\n", last != NULL ? "\n" : "",
-                       SLICE_ARG(resource_text(t, acl)));
+            print_text("%sCurrent ACLs for resource `" SLICE_FMT "`:\n",
+                       last != nullptr ? "\n" : "", SLICE_ARG(resource_text(t, acl)));
         print_text("\t" SLICE_FMT "\n", SLICE_ARG(entry_text(t, acl)));
         last = acl;
     }
-    print_text("%s", last != NULL ? "\n" : "");
+    print_text("%s", last != nullptr ? "\n" : "");
 }
 
 static int list(struct tool_call *t)
 {
     const struct acl any = {.resource = ACL_ANY_RESOURCE, .pattern = ACL_ANY_PATTERN};
     const char *principal;
-    if (resources_each(t, NULL) || call_connect(t) ||
+    if (resources_each(t, nullptr) || call_connect(t) ||
         (has_resource(t) ? resources_each(t, resource_list) : resource_find(t, any, &listed)))
         return STATUS_REFUSED;
     if (!call_has(t, "principal"))
         listed_print(t, SLICE_NULL);
-    for (size_t at = 0; (principal = call_next(t, "principal", &at)) != NULL;) {
+    for (size_t at = 0; (principal = call_next(t, "principal", &at)) != nullptr;) {
         print_text("ACLs for principal `%s`\n", principal);
         listed_print(t, slice_trim(slice_from_text(principal)));
     }
@@ -292,13 +292,13 @@ static int list(struct tool_call *t)
 static const struct tool_action ACTIONS[] = {
     {"list", list}, {"add", add}, {"remove", remove_acls}, {0}};
 
-static const struct tool_option OPTIONS[] = {{"topic", MANY, NULL},
-                                             {"group", MANY, NULL},
-                                             {"cluster", SWITCH, NULL},
-                                             {"transactional-id", MANY, NULL},
-                                             {"delegation-token", MANY, NULL},
-                                             {"user-principal", MANY, NULL},
-                                             {"resource-pattern-type", ONE, NULL},
+static const struct tool_option OPTIONS[] = {{"topic", MANY, nullptr},
+                                             {"group", MANY, nullptr},
+                                             {"cluster", SWITCH, nullptr},
+                                             {"transactional-id", MANY, nullptr},
+                                             {"delegation-token", MANY, nullptr},
+                                             {"user-principal", MANY, nullptr},
+                                             {"resource-pattern-type", ONE, nullptr},
                                              {"principal", MANY, "list"},
                                              {"allow-principal", MANY, "add remove"},
                                              {"deny-principal", MANY, "add remove"},
@@ -308,7 +308,7 @@ static const struct tool_option OPTIONS[] = {{"topic", MANY, NULL},
                                              {"producer", SWITCH, "add remove"},
                                              {"consumer", SWITCH, "add remove"},
                                              {"idempotent", SWITCH, "add remove"},
-                                             {"force", SWITCH, NULL},
+                                             {"force", SWITCH, nullptr},
                                              {0}};
 
 const struct tool KAFKA_ACLS = {"kafka-acls", ACTIONS, OPTIONS, false};

@@ -9,10 +9,10 @@ static void versions_print(const struct channel *channel)
     FOR_EACH (v, all->api_keys, all->api_keys_count) {
         const struct api_info *api = api_find(v->api_key);
         print_text("%s\n\t%s(%d): %d", v > all->api_keys ? "," : "",
-                   api != NULL ? api->name : "UNKNOWN", v->api_key, v->min_version);
+                   api != nullptr ? api->name : "UNKNOWN", v->api_key, v->min_version);
         if (v->max_version != v->min_version)
             print_text(" to %d", v->max_version);
-        if (api != NULL)
+        if (api != nullptr)
             print_text(" [usable: %d]", MIN(v->max_version, api->version_max));
     }
     print_text("\n)\n");
@@ -28,7 +28,7 @@ int api_versions_run(struct tool_call *t)
         print_text(SLICE_FMT ":%d (id: %d rack: " SLICE_FMT " isFenced: false) -> ",
                    SLICE_ARG(b->host), b->port, b->broker_id,
                    SLICE_ARG(slice_is_null(b->rack) ? SLICE("null") : b->rack));
-        if (node != NULL && cluster_stream(&t->cluster, node))
+        if (node != nullptr && cluster_stream(&t->cluster, node))
             versions_print(node->stream);
         else
             print_text("ERROR: it cannot be reached from here\n");

@@ -117,9 +117,9 @@ static const struct tool_action ACTIONS[] = {{"cluster-id", cluster_id},
                                              {0}};
 
 static const struct tool_option OPTIONS[] = {
-    {"bootstrap-server b", ONE, NULL},
+    {"bootstrap-server b", ONE, nullptr},
     {"bootstrap-controller C", ONE, "cluster-id list-endpoints"},
-    {"command-config config c", ONE, NULL},
+    {"command-config config c", ONE, nullptr},
     {"include-fenced-brokers", SWITCH, "list-endpoints"},
     {"id i", ONE, "unregister unregister-controller"},
     {0}};

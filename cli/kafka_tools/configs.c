@@ -8,15 +8,15 @@
 enum { OPERATION_SET, OPERATION_DELETE };
 
 static const struct entity_type TYPES[] = {
-    {"topics", "topic", NULL, RESOURCE_TOPIC, SOURCE_TOPIC, NULL},
+    {"topics", "topic", nullptr, RESOURCE_TOPIC, SOURCE_TOPIC, nullptr},
     {"clients", "client", "client-defaults", RESOURCE_NONE, SOURCE_DEFAULT, "client-id"},
     {"users", "user", "user-defaults", RESOURCE_NONE, SOURCE_DEFAULT, "user"},
-    {"brokers", "broker", "broker-defaults", RESOURCE_BROKER, SOURCE_BROKER, NULL},
-    {"broker-loggers", "broker-logger", NULL, RESOURCE_LOGGER, SOURCE_LOGGER, NULL},
+    {"brokers", "broker", "broker-defaults", RESOURCE_BROKER, SOURCE_BROKER, nullptr},
+    {"broker-loggers", "broker-logger", nullptr, RESOURCE_LOGGER, SOURCE_LOGGER, nullptr},
     {"ips", "ip", "ip-defaults", RESOURCE_NONE, SOURCE_DEFAULT, "ip"},
-    {"client-metrics", "client-metrics", NULL, RESOURCE_CLIENT_METRICS, SOURCE_CLIENT_METRICS,
-     NULL},
-    {"groups", "group", NULL, RESOURCE_GROUP, SOURCE_GROUP, NULL}};
+    {"client-metrics", "client-metrics", nullptr, RESOURCE_CLIENT_METRICS, SOURCE_CLIENT_METRICS,
+     nullptr},
+    {"groups", "group", nullptr, RESOURCE_GROUP, SOURCE_GROUP, nullptr}};
 
 /* Kafka's messages drop the last letter of the plural. */
 #define SINGULAR(type) (int)strlen((type)->plural) - 1, (type)->plural
@@ -31,9 +31,9 @@ static bool is_of_a_broker(enum resource resource)
 static bool entity_add(struct entities *e, const struct entity_type *type, const char *name,
                        bool is_default)
 {
-    const struct entity_type *first = e->count > 0 ? e->items[0].type : NULL;
-    bool user_and_client = e->count == 1 && first != type && first->quota != NULL &&
-                           type->quota != NULL && strcmp(first->quota, "ip") != 0 &&
+    const struct entity_type *first = e->count > 0 ? e->items[0].type : nullptr;
+    bool user_and_client = e->count == 1 && first != type && first->quota != nullptr &&
+                           type->quota != nullptr && strcmp(first->quota, "ip") != 0 &&
                            strcmp(type->quota, "ip") != 0;
     if (e->count > 0 && !user_and_client)
         return false;
@@ -45,14 +45,14 @@ static const char *types_read(const struct tool_call *t, struct entities *e)
 {
     static const char SEVERAL[] = "only a user and a client can be named together";
     const char *plural;
-    for (size_t at = 0; (plural = call_next(t, "entity-type", &at)) != NULL;) {
-        const struct entity_type *found = NULL;
+    for (size_t at = 0; (plural = call_next(t, "entity-type", &at)) != nullptr;) {
+        const struct entity_type *found = nullptr;
         FOR_EACH (type, TYPES, ARRAY_COUNT(TYPES))
             found = strcmp(type->plural, plural) == 0 ? type : found;
-        if (found == NULL)
+        if (found == nullptr)
             return "--entity-type takes topics, brokers, broker-loggers, groups, client-metrics, "
                    "users, clients or ips";
-        if (!entity_add(e, found, NULL, false))
+        if (!entity_add(e, found, nullptr, false))
             return SEVERAL;
     }
     if (e->count == 1 && call_has(t, e->items->type->option) &&
@@ -64,11 +64,11 @@ static const char *types_read(const struct tool_call *t, struct entities *e)
         if (call_has(t, type->option) && !entity_add(e, type, call_value(t, type->option), false))
             return SEVERAL;
     FOR_EACH (type, TYPES, ARRAY_COUNT(TYPES))
-        if (type->all != NULL && call_has(t, type->all) && !entity_add(e, type, NULL, true))
+        if (type->all != nullptr && call_has(t, type->all) && !entity_add(e, type, nullptr, true))
             return SEVERAL;
     if (e->count > typed && typed + call_count(t, "entity-name entity-default") > 0)
         return "the options --entity-… cannot be used with --topic, --user and the like";
-    return e->count == 0 ? "--entity-type is needed" : NULL;
+    return e->count == 0 ? "--entity-type is needed" : nullptr;
 }
 
 static const char *entities_read(const struct tool_call *t, struct entities *e, bool named)
@@ -76,7 +76,7 @@ static const char *entities_read(const struct tool_call *t, struct entities *e, 
     const char *error = types_read(t, e);
     int names = 0;
     int64_t id;
-    if (error != NULL)
+    if (error != nullptr)
         return error;
     FOR_EACH (given, t->given.items, t->given.count) {
         bool is_default = call_is(given, "entity-default");
@@ -90,7 +90,7 @@ static const char *entities_read(const struct tool_call *t, struct entities *e, 
     FOR_EACH (it, e->items, e->count) {
         if (it->type->resource == RESOURCE_BROKER && slice_equals_text(it->name, "default"))
             *it = (struct entity){it->type, SLICE_NULL, true};
-        if (it->is_default && it->type->all == NULL)
+        if (it->is_default && it->type->all == nullptr)
             return "only users, clients, brokers and ips have a default";
         if (slice_is_null(it->name) && !it->is_default &&
             (named || it->type->resource == RESOURCE_LOGGER))
@@ -101,7 +101,7 @@ static const char *entities_read(const struct tool_call *t, struct entities *e, 
             !slice_to_number(it->name, 0, INT32_MAX, &id))
             return "the name of a broker is its id";
     }
-    return NULL;
+    return nullptr;
 }
 
 /* --- describe --- */
@@ -136,7 +136,7 @@ static int resource_print(struct tool_call *t, const struct entity_type *type, s
     struct describe_configs_result found;
     bool all = call_has(t, "all");
     enum source source = name.size == 0 ? SOURCE_ALL_BROKERS : type->source;
-    if (config_describe(&t->cluster, (int8_t)type->resource, name, NULL, 0, &found))
+    if (config_describe(&t->cluster, (int8_t)type->resource, name, nullptr, 0, &found))
         return STATUS_REFUSED;
     if (name.size == 0)
         print_text("Default configs for %s in the cluster are:\n", type->plural);
@@ -158,7 +158,7 @@ static int names_find(struct tool_call *t, enum resource resource, struct pairs 
     struct list_config_resources_response listed = {0};
     struct list_config_resources_request in = {.resource_types = &(int8_t){(int8_t)resource},
                                                .resource_types_count = 1};
-    int status = resource == RESOURCE_TOPIC ? call_topics(t, NULL, true, &m)
+    int status = resource == RESOURCE_TOPIC ? call_topics(t, nullptr, true, &m)
                  : is_of_a_broker(resource) ? call_brokers(t, false, &cluster)
                                             : call_ask(t, API_LIST_CONFIG_RESOURCES, &in, &listed);
     if (status != STATUS_DONE || (resource == RESOURCE_GROUP && call_groups(t, &groups)))
@@ -182,7 +182,7 @@ static int describe(struct tool_call *t)
     struct pairs names = {0};
     const struct entity *one = e.items;
     const char *error = entities_read(t, &e, false);
-    if (error != NULL)
+    if (error != nullptr)
         return say(STATUS_USAGE, "%s", error);
     if (call_connect(t))
         return STATUS_UNREACHED;
@@ -241,12 +241,12 @@ static int changes_read(struct tool_call *t, struct configs_changes *c)
                    "--alter needs --add-config, --add-config-file or --delete-config");
     if (call_one_of(t, "add-config add-config-file", 0))
         return STATUS_USAGE;
-    for (size_t at = 0; (text = call_next(t, "add-config", &at)) != NULL;)
+    for (size_t at = 0; (text = call_next(t, "add-config", &at)) != nullptr;)
         if (!added_read(t, text, &c->added))
             return say(STATUS_USAGE, "write --add-config as key=value,key=[one,two]");
-    if ((text = call_value(t, "add-config-file")) != NULL && pairs_read(t, &c->added, text))
+    if ((text = call_value(t, "add-config-file")) != nullptr && pairs_read(t, &c->added, text))
         return STATUS_USAGE;
-    for (size_t at = 0; (text = call_next(t, "delete-config", &at)) != NULL;) {
+    for (size_t at = 0; (text = call_next(t, "delete-config", &at)) != nullptr;) {
         struct slice rest = slice_from_text(text), key;
         while (names_next(&rest, &key))
             pairs_put(t, &c->deleted, key, SLICE(""));
@@ -278,7 +278,7 @@ static int alter(struct tool_call *t)
     struct configs_changes changes = {0};
     const struct entity *one = e.items;
     const char *error = entities_read(t, &e, true);
-    if (error != NULL)
+    if (error != nullptr)
         return say(STATUS_USAGE, "%s", error);
     if (changes_read(t, &changes) || call_connect(t) ||
         (one->type->resource == RESOURCE_NONE ? clients_alter(t, &e, &changes)
@@ -294,22 +294,22 @@ static int alter(struct tool_call *t)
 
 static const struct tool_action ACTIONS[] = {{"describe", describe}, {"alter", alter}, {0}};
 
-static const struct tool_option OPTIONS[] = {{"entity-type", MANY, NULL},
-                                             {"entity-name", MANY, NULL},
-                                             {"entity-default", SWITCH, NULL},
-                                             {"topic", ONE, NULL},
-                                             {"broker", ONE, NULL},
-                                             {"broker-defaults", SWITCH, NULL},
-                                             {"broker-logger", ONE, NULL},
-                                             {"group", ONE, NULL},
-                                             {"client-metrics", ONE, NULL},
-                                             {"user", ONE, NULL},
-                                             {"user-defaults", SWITCH, NULL},
-                                             {"client", ONE, NULL},
-                                             {"client-defaults", SWITCH, NULL},
-                                             {"ip", ONE, NULL},
-                                             {"ip-defaults", SWITCH, NULL},
-                                             {"all", SWITCH, NULL},
+static const struct tool_option OPTIONS[] = {{"entity-type", MANY, nullptr},
+                                             {"entity-name", MANY, nullptr},
+                                             {"entity-default", SWITCH, nullptr},
+                                             {"topic", ONE, nullptr},
+                                             {"broker", ONE, nullptr},
+                                             {"broker-defaults", SWITCH, nullptr},
+                                             {"broker-logger", ONE, nullptr},
+                                             {"group", ONE, nullptr},
+                                             {"client-metrics", ONE, nullptr},
+                                             {"user", ONE, nullptr},
+                                             {"user-defaults", SWITCH, nullptr},
+                                             {"client", ONE, nullptr},
+                                             {"client-defaults", SWITCH, nullptr},
+                                             {"ip", ONE, nullptr},
+                                             {"ip-defaults", SWITCH, nullptr},
+                                             {"all", SWITCH, nullptr},
                                              {"add-config", MANY, "alter"},
                                              {"add-config-file", ONE, "alter"},
                                              {"delete-config", MANY, "alter"},

@@ -42,11 +42,11 @@ static int start_read(struct tool_call *t, struct consumer *c)
     struct settings *s = &t->cluster.settings;
     const char *offset = call_has(t, "from-beginning") ? "earliest" : call_value(t, "offset");
     struct range range = {0};
-    if (offset != NULL && strcasecmp(offset, "earliest") == 0)
+    if (offset != nullptr && strcasecmp(offset, "earliest") == 0)
         range.from.kind = POSITION_BEGINNING;
-    else if (offset != NULL && strcasecmp(offset, "latest") == 0)
+    else if (offset != nullptr && strcasecmp(offset, "latest") == 0)
         range.from.kind = POSITION_BEFORE_END;
-    else if (offset != NULL && range_read(offset, clock_wall_ms(), &range) < 0)
+    else if (offset != nullptr && range_read(offset, clock_wall_ms(), &range) < 0)
         return say(STATUS_USAGE, "--offset takes earliest, latest or an offset, not \"%s\"",
                    offset);
     if (range.to.kind != POSITION_NONE && !slice_is_null(c->group))
@@ -90,13 +90,13 @@ static int options_read(struct tool_call *t, struct consumer *c)
                            .wanted = -1,
                            .timeout_ms = -1,
                            .topic = slice_from_text(call_value(t, "topic"))};
-    if (group == NULL && call_count(t, "partition offset") == 0)
+    if (group == nullptr && call_count(t, "partition offset") == 0)
         group = setting(s, "group.id");
-    c->group = group != NULL && *group != '\0' ? arena_text(&t->arena, group) : SLICE_NULL;
+    c->group = group != nullptr && *group != '\0' ? arena_text(&t->arena, group) : SLICE_NULL;
     if (!slice_is_null(c->group) && call_has(t, "partition"))
         return say(STATUS_USAGE, "a group decides itself what it reads: leave out --partition");
-    if (isolation != NULL || setting(s, "isolation.level") == NULL)
-        settings_put(s, "isolation.level", isolation != NULL ? isolation : "read_uncommitted");
+    if (isolation != nullptr || setting(s, "isolation.level") == nullptr)
+        settings_put(s, "isolation.level", isolation != nullptr ? isolation : "read_uncommitted");
     if (call_one_of(t, "topic include", 1) || call_one_of(t, "include partition", 0) ||
         call_one_of(t, "from-beginning offset", 0) || partitions_read(t, c) ||
         call_number(t, "max-messages", -1, INT64_MAX, &c->wanted) ||
@@ -104,7 +104,7 @@ static int options_read(struct tool_call *t, struct consumer *c)
         setting_require_known(s, "isolation.level") ||
         setting_require_known(s, "auto.offset.reset") || formatter_read(t, &c->formatter))
         return STATUS_USAGE;
-    if (include != NULL && pattern_read(slice_from_text(include), &c->include))
+    if (include != nullptr && pattern_read(slice_from_text(include), &c->include))
         return STATUS_USAGE;
     if (c->timeout_ms >= 0)
         t->cluster.wait_ms = MIN(t->cluster.wait_ms, c->timeout_ms);
@@ -194,7 +194,7 @@ static int topic_await(struct consumer *c)
     if (c->look_ms == 0)
         say(STATUS_DONE, "waiting for topic " SLICE_FMT ", which does not exist",
             SLICE_ARG(c->topic));
-    return cluster_ask(&c->call->cluster, NULL, API_METADATA, 12, &in, &m);
+    return cluster_ask(&c->call->cluster, nullptr, API_METADATA, 12, &in, &m);
 }
 
 static int topics_look(struct consumer *c)
@@ -231,7 +231,7 @@ static int topics_look(struct consumer *c)
 static int subscribe(struct consumer *c)
 {
     struct cluster *cluster = &c->call->cluster;
-    if (c->member.cluster != NULL)
+    if (c->member.cluster != nullptr)
         return member_turn(&c->member);
     if (clock_monotonic_ms() < c->look_ms)
         return STATUS_DONE;
@@ -261,8 +261,8 @@ static int loop(struct consumer *c)
            (status = interrupts_seen()) == 0 && (status = subscribe(c)) == STATUS_DONE &&
            !is_at_end(c)) {
         int64_t now_ms = clock_monotonic_ms();
-        int64_t wait_ms = c->member.cluster != NULL ? member_wait_ms(&c->member)
-                                                    : MIN(MAX(c->look_ms - now_ms, 0), WAIT_MS);
+        int64_t wait_ms = c->member.cluster != nullptr ? member_wait_ms(&c->member)
+                                                       : MIN(MAX(c->look_ms - now_ms, 0), WAIT_MS);
         if (c->timeout_ms >= 0 && now_ms >= c->printed_ms + c->timeout_ms)
             return say(STATUS_DONE, "no record came within --timeout-ms");
         if (c->timeout_ms >= 0)
@@ -287,7 +287,7 @@ static int run(struct tool_call *t)
     reader_start(&c.reader, &t->cluster, deliver, &c);
     interrupts_catch();
     int status = loop(&c);
-    if (c.member.cluster != NULL && member_stop(&c.member, !c.closed && c.status == STATUS_DONE))
+    if (c.member.cluster != nullptr && member_stop(&c.member, !c.closed && c.status == STATUS_DONE))
         status = STATUS_REFUSED;
     reader_stop(&c.reader);
     fprintf(stderr, "Processed a total of %lld messages\n", (long long)c.count);
@@ -296,21 +296,21 @@ static int run(struct tool_call *t)
 
 static const struct tool_action ACTIONS[] = {{"", run}, {0}};
 
-static const struct tool_option OPTIONS[] = {{"topic", ONE, NULL},
-                                             {"include whitelist", ONE, NULL},
-                                             {"group", ONE, NULL},
-                                             {"from-beginning", SWITCH, NULL},
-                                             {"partition", ONE, NULL},
-                                             {"offset", ONE, NULL},
-                                             {"max-messages", ONE, NULL},
-                                             {"timeout-ms", ONE, NULL},
-                                             {"isolation-level", ONE, NULL},
-                                             {"formatter-property property", MANY, NULL},
-                                             {"formatter-config", ONE, NULL},
-                                             {"formatter", ONE, NULL},
-                                             {"key-deserializer", ONE, NULL},
-                                             {"value-deserializer", ONE, NULL},
-                                             {"skip-message-on-error", SWITCH, NULL},
+static const struct tool_option OPTIONS[] = {{"topic", ONE, nullptr},
+                                             {"include whitelist", ONE, nullptr},
+                                             {"group", ONE, nullptr},
+                                             {"from-beginning", SWITCH, nullptr},
+                                             {"partition", ONE, nullptr},
+                                             {"offset", ONE, nullptr},
+                                             {"max-messages", ONE, nullptr},
+                                             {"timeout-ms", ONE, nullptr},
+                                             {"isolation-level", ONE, nullptr},
+                                             {"formatter-property property", MANY, nullptr},
+                                             {"formatter-config", ONE, nullptr},
+                                             {"formatter", ONE, nullptr},
+                                             {"key-deserializer", ONE, nullptr},
+                                             {"value-deserializer", ONE, nullptr},
+                                             {"skip-message-on-error", SWITCH, nullptr},
                                              {0}};
 
 const struct tool KAFKA_CONSOLE_CONSUMER = {"kafka-console-consumer", ACTIONS, OPTIONS, false};

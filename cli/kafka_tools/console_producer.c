@@ -26,7 +26,7 @@ struct lines {
 static struct slice cut(struct slice *rest, struct slice separator)
 {
     const uint8_t *at = memmem(rest->data, rest->size, separator.data, separator.size);
-    if (at == NULL)
+    if (at == nullptr)
         return SLICE_NULL;
     struct slice before = slice_of(rest->data, (size_t)(at - rest->data));
     *rest = slice_of(at + separator.size, rest->size - before.size - separator.size);
@@ -57,19 +57,19 @@ static const char *headers_read(const struct lines *l, struct slice *line, struc
         record_headers_add(out, slice_is_null(name) ? pair : name);
         record_headers_add(out, slice_is_null(name) ? SLICE_NULL : or_null(l, pair));
     }
-    return NULL;
+    return nullptr;
 }
 
 static int line_take(struct lines *l, struct slice line)
 {
     struct buffer headers = {0};
     int32_t count = 0;
-    const char *error = l->headers ? headers_read(l, &line, &headers, &count) : NULL;
+    const char *error = l->headers ? headers_read(l, &line, &headers, &count) : nullptr;
     struct slice key = l->keys ? cut(&line, l->key_end) : SLICE_NULL;
-    if (error == NULL && l->keys && slice_is_null(key) && !l->lenient)
+    if (error == nullptr && l->keys && slice_is_null(key) && !l->lenient)
         error = "No key separator found";
     l->number++;
-    int status = error != NULL
+    int status = error != nullptr
                      ? say(STATUS_REFUSED, "%s on line number %lld", error, (long long)l->number)
                      : producer_add(&l->producer, -1, clock_wall_ms(), or_null(l, key),
                                     or_null(l, line), buffer_slice(&headers), count);
@@ -129,8 +129,8 @@ static int reader_prepare(struct tool_call *t, struct lines *l)
                         .headers_end = pairs_get(&p, "headers.delimiter", "\t"),
                         .header_end = pairs_get(&p, "headers.separator", ","),
                         .name_end = pairs_get(&p, "headers.key.separator", ":"),
-                        .null = pairs_get(&p, "null.marker", NULL)};
-    if (!l->keys && !slice_is_null(pairs_get(&p, "key.separator", NULL)))
+                        .null = pairs_get(&p, "null.marker", nullptr)};
+    if (!l->keys && !slice_is_null(pairs_get(&p, "key.separator", nullptr)))
         say(STATUS_DONE, "key.separator has no effect without parse.key=true");
     /* Kafka reads this separator as a regular expression, so people write \| for |. */
     if (l->header_end.size == 2 && l->header_end.data[0] == '\\')
@@ -144,8 +144,8 @@ static int reader_prepare(struct tool_call *t, struct lines *l)
 
 static bool is_other_class(const char *class, const char *own)
 {
-    const char *dot = class != NULL ? strrchr(class, '.') : NULL;
-    return class != NULL && (dot == NULL || strcmp(dot, own) != 0);
+    const char *dot = class != nullptr ? strrchr(class, '.') : nullptr;
+    return class != nullptr && (dot == nullptr || strcmp(dot, own) != 0);
 }
 
 static int settings_take(struct tool_call *t)
@@ -157,9 +157,9 @@ static int settings_take(struct tool_call *t)
         return say(STATUS_USAGE, "--line-reader %s does not run here", reader);
     if (is_other_class(partitioner, ".DefaultPartitioner"))
         return say(STATUS_USAGE, "partitioner.class=%s does not run here", partitioner);
-    if (setting(s, "interceptor.classes") != NULL)
+    if (setting(s, "interceptor.classes") != nullptr)
         say(STATUS_DONE, "interceptor.classes has no effect here");
-    if (codec != NULL)
+    if (codec != nullptr)
         settings_put(s, "compression.type", *codec != '\0' ? codec : "gzip");
     if (call_has(t, "request-required-acks"))
         settings_put(s, "acks", call_value(t, "request-required-acks"));
@@ -186,23 +186,23 @@ static int run(struct tool_call *t)
 static const struct tool_action ACTIONS[] = {{"", run}, {0}};
 
 /* The options from "sync" on tune Java's producer, and have no effect. */
-static const struct tool_option OPTIONS[] = {{"topic", ONE, NULL},
-                                             {"reader-property property", MANY, NULL},
-                                             {"reader-config", ONE, NULL},
-                                             {"line-reader", ONE, NULL},
-                                             {"compression-codec", OPTIONAL, NULL},
-                                             {"request-required-acks", ONE, NULL},
-                                             {"max-block-ms", ONE, NULL},
-                                             {"sync", SWITCH, NULL},
-                                             {"batch-size", ONE, NULL},
-                                             {"timeout", ONE, NULL},
-                                             {"max-memory-bytes", ONE, NULL},
-                                             {"max-partition-memory-bytes", ONE, NULL},
-                                             {"message-send-max-retries", ONE, NULL},
-                                             {"metadata-expiry-ms", ONE, NULL},
-                                             {"request-timeout-ms", ONE, NULL},
-                                             {"retry-backoff-ms", ONE, NULL},
-                                             {"socket-buffer-size", ONE, NULL},
+static const struct tool_option OPTIONS[] = {{"topic", ONE, nullptr},
+                                             {"reader-property property", MANY, nullptr},
+                                             {"reader-config", ONE, nullptr},
+                                             {"line-reader", ONE, nullptr},
+                                             {"compression-codec", OPTIONAL, nullptr},
+                                             {"request-required-acks", ONE, nullptr},
+                                             {"max-block-ms", ONE, nullptr},
+                                             {"sync", SWITCH, nullptr},
+                                             {"batch-size", ONE, nullptr},
+                                             {"timeout", ONE, nullptr},
+                                             {"max-memory-bytes", ONE, nullptr},
+                                             {"max-partition-memory-bytes", ONE, nullptr},
+                                             {"message-send-max-retries", ONE, nullptr},
+                                             {"metadata-expiry-ms", ONE, nullptr},
+                                             {"request-timeout-ms", ONE, nullptr},
+                                             {"retry-backoff-ms", ONE, nullptr},
+                                             {"socket-buffer-size", ONE, nullptr},
                                              {0}};
 
 const struct tool KAFKA_CONSOLE_PRODUCER = {"kafka-console-producer", ACTIONS, OPTIONS, false};

@@ -26,7 +26,7 @@ static int deserializer_find(struct slice class, const struct deserializer **out
         return STATUS_DONE;
     FOR_EACH (it, DESERIALIZERS, ARRAY_COUNT(DESERIALIZERS))
         if (slice_equals_text(slice_trim(class), it->class)) {
-            *out = it->size > 0 ? it : NULL;
+            *out = it->size > 0 ? it : nullptr;
             return STATUS_DONE;
         }
     return say(STATUS_USAGE,
@@ -38,9 +38,9 @@ static int deserializer_find(struct slice class, const struct deserializer **out
 int formatter_read(struct tool_call *t, struct formatter *f)
 {
     const char *class = call_value(t, "formatter");
-    const char *dot = class != NULL ? strrchr(class, '.') : NULL;
+    const char *dot = class != nullptr ? strrchr(class, '.') : nullptr;
     struct pairs p = {0};
-    if (class != NULL && (dot == NULL || strcmp(dot, ".DefaultMessageFormatter") != 0))
+    if (class != nullptr && (dot == nullptr || strcmp(dot, ".DefaultMessageFormatter") != 0))
         return say(STATUS_USAGE, "%s does not run here. There is only the default formatter",
                    class);
     if (pairs_gather(t, &p, "formatter-config", "formatter-property", PROPERTIES))
@@ -62,7 +62,8 @@ int formatter_read(struct tool_call *t, struct formatter *f)
                    deserializer_find(
                        pairs_get(&p, "value.deserializer", call_value(t, "value-deserializer")),
                        &f->values) ||
-                   deserializer_find(pairs_get(&p, "headers.deserializer", NULL), &f->header_values)
+                   deserializer_find(pairs_get(&p, "headers.deserializer", nullptr),
+                                     &f->header_values)
                ? STATUS_USAGE
                : STATUS_DONE;
 }
@@ -70,7 +71,7 @@ int formatter_read(struct tool_call *t, struct formatter *f)
 static bool bytes_write(const struct formatter *f, const struct deserializer *d, struct slice bytes,
                         struct buffer *out)
 {
-    if (d == NULL || slice_is_null(bytes)) {
+    if (d == nullptr || slice_is_null(bytes)) {
         buffer_append_slice(out, slice_is_null(bytes) ? f->null : bytes);
         return true;
     }

@@ -23,7 +23,7 @@ static int time_read(const struct tool_call *t, int64_t *time)
                                         "latest-tiered"};
     const char *text = call_value(t, "time");
     *time = OFFSET_END;
-    for (int i = 0; text != NULL && i < (int)ARRAY_COUNT(WORDS); i++)
+    for (int i = 0; text != nullptr && i < (int)ARRAY_COUNT(WORDS); i++)
         if (strcmp(text, WORDS[i]) == 0) {
             *time = -1 - i;
             return STATUS_DONE;
@@ -51,15 +51,17 @@ static int rule_add(struct rules *r, struct slice topics, struct slice partition
 static int rules_read(const struct tool_call *t, struct rules *r)
 {
     const char *both = call_value(t, "topic-partitions"), *partitions = call_value(t, "partitions");
-    struct slice rest = slice_from_text(both != NULL ? both : partitions != NULL ? partitions : "");
+    struct slice rest = slice_from_text(both != nullptr         ? both
+                                        : partitions != nullptr ? partitions
+                                                                : "");
     struct slice entry, topics = slice_from_text(call_value(t, "topic"));
     if (call_one_of(t, "topic-partitions topic", 0) ||
         call_one_of(t, "topic-partitions partitions", 0))
         return STATUS_USAGE;
     while (names_next(&rest, &entry)) {
-        if (both != NULL)
+        if (both != nullptr)
             slice_next(&entry, ':', &topics);
-        if (rule_add(r, topics, entry, both != NULL))
+        if (rule_add(r, topics, entry, both != nullptr))
             return STATUS_USAGE;
     }
     return STATUS_DONE;
@@ -70,7 +72,7 @@ static int offsets_print(struct tool_call *t, const struct rules *r, int64_t tim
     struct metadata_response m;
     struct place *places;
     size_t kept = 0;
-    if (call_connect(t) || call_topics(t, NULL, !call_has(t, "exclude-internal-topics"), &m))
+    if (call_connect(t) || call_topics(t, nullptr, !call_has(t, "exclude-internal-topics"), &m))
         return STATUS_REFUSED;
     size_t count = places_of(&t->cluster, &m, &places);
     bool *wanted = arena_need(&t->arena, count + 1);
@@ -117,11 +119,11 @@ static int run(struct tool_call *t)
 
 static const struct tool_action ACTIONS[] = {{"", run}, {0}};
 
-static const struct tool_option OPTIONS[] = {{"topic", ONE, NULL},
-                                             {"partitions", ONE, NULL},
-                                             {"topic-partitions", ONE, NULL},
-                                             {"time", ONE, NULL},
-                                             {"exclude-internal-topics", SWITCH, NULL},
+static const struct tool_option OPTIONS[] = {{"topic", ONE, nullptr},
+                                             {"partitions", ONE, nullptr},
+                                             {"topic-partitions", ONE, nullptr},
+                                             {"time", ONE, nullptr},
+                                             {"exclude-internal-topics", SWITCH, nullptr},
                                              {0}};
 
 const struct tool KAFKA_GET_OFFSETS = {"kafka-get-offsets", ACTIONS, OPTIONS, false};

@@ -29,7 +29,7 @@ int groups_chosen(struct tool_call *t, struct pairs *out)
     FOR_EACH (g, all.groups, all.groups_count)
         if (is_of_consumers(g))
             pairs_put(t, out, g->group_id, SLICE(""));
-    for (size_t at = 0; (name = call_next(t, "group", &at)) != NULL;)
+    for (size_t at = 0; (name = call_next(t, "group", &at)) != nullptr;)
         pairs_put(t, out, slice_from_text(name), SLICE(""));
     sort_by_name(out->items, out->count, sizeof(*out->items));
     return STATUS_DONE;
@@ -38,7 +38,7 @@ int groups_chosen(struct tool_call *t, struct pairs *out)
 int groups_partitions(struct tool_call *t, struct group *out)
 {
     const char *text;
-    for (size_t at = 0; (text = call_next(t, "topic", &at)) != NULL;)
+    for (size_t at = 0; (text = call_next(t, "topic", &at)) != nullptr;)
         if (group_add_named(&t->cluster, out, text))
             return STATUS_REFUSED;
     return STATUS_DONE;
@@ -49,7 +49,7 @@ int groups_partitions(struct tool_call *t, struct group *out)
 static int filter_check(const struct tool_call *t, const char *option, const char *known)
 {
     const char *text = call_value(t, option);
-    struct slice rest = text != NULL && *text != '\0' ? slice_from_text(text) : SLICE_NULL, word;
+    struct slice rest = text != nullptr && *text != '\0' ? slice_from_text(text) : SLICE_NULL, word;
     while (names_next(&rest, &word))
         if (names_find_word(known, word) < 0)
             return say(STATUS_USAGE, "--%s takes some of %s", option, known);
@@ -59,7 +59,7 @@ static int filter_check(const struct tool_call *t, const char *option, const cha
 static bool filter_has(const struct tool_call *t, const char *option, struct slice value)
 {
     const char *text = call_value(t, option);
-    return text == NULL || *text == '\0' || names_find_word(text, value) >= 0;
+    return text == nullptr || *text == '\0' || names_find_word(text, value) >= 0;
 }
 
 static int list(struct tool_call *t)
@@ -79,7 +79,7 @@ static int list(struct tool_call *t)
         columns_head(&table, "STATE", 20);
     FOR_EACH (g, all.groups, all.groups_count) {
         if (!is_of_consumers(g) ||
-            memmem(g->group_id.data, g->group_id.size, part, strlen(part)) == NULL ||
+            memmem(g->group_id.data, g->group_id.size, part, strlen(part)) == nullptr ||
             !filter_has(t, "type", g->group_type) || !filter_has(t, "state", g->group_state))
             continue;
         if (types || states)
@@ -144,11 +144,11 @@ static int offsets_delete(struct tool_call *t, const struct group *chosen,
     struct offset_delete_request in = {
         .group_id = chosen->id,
         .topics = offset_delete_topic_array(&t->arena, (int32_t)chosen->parts.count + 1)};
-    struct offset_delete_topic *topic = NULL;
+    struct offset_delete_topic *topic = nullptr;
     struct channel *channel;
     int64_t deadline_ms = clock_monotonic_ms() + t->cluster.wait_ms;
     FOR_EACH (p, chosen->parts.items, chosen->parts.count) {
-        if (topic == NULL || !slice_equal(topic->name, p->topic)) {
+        if (topic == nullptr || !slice_equal(topic->name, p->topic)) {
             topic = &in.topics[in.topics_count++];
             topic->name = p->topic;
             topic->partitions =
@@ -220,13 +220,13 @@ static const struct tool_option OPTIONS[] = {
     {"group", MANY, "list describe delete reset-offsets delete-offsets"},
     {"all-groups", SWITCH, "list describe delete reset-offsets"},
     {"topic", MANY, "reset-offsets delete-offsets"},
-    {"all-topics", SWITCH, NULL},
+    {"all-topics", SWITCH, nullptr},
     {"state", OPTIONAL, "list describe"},
     {"type", OPTIONAL, "list"},
     {"members", SWITCH, "describe"},
     {"offsets", SWITCH, "describe"},
-    {"verbose", SWITCH, NULL},
-    {"timeout", ONE, NULL},
+    {"verbose", SWITCH, nullptr},
+    {"timeout", ONE, nullptr},
     {"to-earliest", SWITCH, "reset-offsets"},
     {"to-latest", SWITCH, "reset-offsets"},
     {"to-current", SWITCH, "reset-offsets"},
@@ -236,7 +236,7 @@ static const struct tool_option OPTIONS[] = {
     {"shift-by", ONE, "reset-offsets"},
     {"from-file", ONE, "reset-offsets"},
     {"dry-run", SWITCH, "reset-offsets"},
-    {"execute", SWITCH, NULL},
+    {"execute", SWITCH, nullptr},
     {"export", SWITCH, "reset-offsets"},
     {0}};
 

@@ -24,7 +24,7 @@ static void offsets_add(struct columns *table, const struct group *g, bool verbo
     heads_add(table, "CURRENT-OFFSET LOG-END-OFFSET LAG CONSUMER-ID HOST", WIDTH);
     columns_head(table, "CLIENT-ID", 0);
     FOR_EACH (p, g->parts.items, g->parts.count) {
-        const struct group_shown_member *member = p->member != NULL ? p->member : &NOBODY;
+        const struct group_shown_member *member = p->member != nullptr ? p->member : &NOBODY;
         columns_add_text(table, g->id);
         columns_add_text(table, p->topic);
         columns_add_number(table, p->partition);
@@ -66,17 +66,17 @@ static void epochs_add(struct columns *table, const struct group *g,
                        const struct group_shown_member *member)
 {
     const struct consumer_group_describe_member *more =
-        g->described != NULL ? &g->described->members[member - g->members] : NULL;
+        g->described != nullptr ? &g->described->members[member - g->members] : nullptr;
     struct group target = {0};
-    columns_add_number(table, more != NULL ? more->member_epoch : -1);
+    columns_add_number(table, more != nullptr ? more->member_epoch : -1);
     assignment_add(table, g, member);
-    columns_add_number(table, more != NULL ? g->described->assignment_epoch : -1);
-    if (more != NULL)
+    columns_add_number(table, more != nullptr ? g->described->assignment_epoch : -1);
+    if (more != nullptr)
         FOR_EACH (topic, more->target_assignment.topic_partitions,
                   more->target_assignment.topic_partitions_count)
             FOR_EACH (partition, topic->partitions, topic->partitions_count)
                 group_part(&target, topic->topic_name, *partition);
-    assignment_add(table, &target, NULL);
+    assignment_add(table, &target, nullptr);
     vec_deinit(&target.parts);
 }
 
@@ -120,8 +120,8 @@ static void state_add(struct columns *table, const struct group *g,
     columns_add_text(table, g->assignor);
     columns_add_text(table, g->state);
     if (verbose) {
-        columns_add_number(table, g->described != NULL ? g->described->group_epoch : -1);
-        columns_add_number(table, g->described != NULL ? g->described->assignment_epoch : -1);
+        columns_add_number(table, g->described != nullptr ? g->described->group_epoch : -1);
+        columns_add_number(table, g->described != nullptr ? g->described->assignment_epoch : -1);
     }
     columns_add_number(table, g->members_count);
 }

@@ -74,27 +74,27 @@ static int way_read(struct reset *r)
                        : call_has(t, "to-latest") ? POSITION_BEFORE_END
                        : call_has(t, "to-offset") ? POSITION_OFFSET
                                                   : POSITION_NONE;
-    if (offset != NULL &&
+    if (offset != nullptr &&
         !slice_to_number(slice_from_text(offset), INT64_MIN, INT64_MAX, &r->position.value)) {
         if (range_read(offset, clock_wall_ms(), &range) < 0 || range.to.kind != POSITION_NONE ||
             range.from.kind == POSITION_STORED)
             return say(STATUS_USAGE, "--to-offset takes an offset, not \"%s\"", offset);
         r->position = range.from;
     }
-    if (duration != NULL && !duration_read(duration, &ms))
+    if (duration != nullptr && !duration_read(duration, &ms))
         return say(STATUS_USAGE, "write --by-duration as P1DT2H30M0S, not \"%s\"", duration);
-    if (duration != NULL)
+    if (duration != nullptr)
         r->position = (struct position){POSITION_TIME, MAX(clock_wall_ms() - ms, 0)};
-    if (date != NULL &&
-        (strchr(date, 'T') == NULL ||
+    if (date != nullptr &&
+        (strchr(date, 'T') == nullptr ||
          range_read((const char *)arena_printf(&t->arena, "@%s", date).data, 0, &range) < 0 ||
          range.to.kind != POSITION_NONE))
         return say(STATUS_USAGE, "write --to-datetime as 2026-02-14T10:30:00.000, not \"%s\"",
                    date);
-    if (date != NULL)
+    if (date != nullptr)
         r->position = range.from;
     const char *path = call_value(t, "from-file");
-    return path != NULL ? say_unread(path, text_file_read(path, &r->file)) : STATUS_DONE;
+    return path != nullptr ? say_unread(path, text_file_read(path, &r->file)) : STATUS_DONE;
 }
 
 /* --- the plan --- */
@@ -262,7 +262,7 @@ static int plans_run(struct reset *r)
             return say(STATUS_REFUSED, "nothing was changed");
     FOR_EACH (it, r->plans.items, r->plans.count) {
         const struct group *g = &it->group;
-        if (it->places == NULL)
+        if (it->places == nullptr)
             status =
                 say_refused(ERR_NON_EMPTY_GROUP, SLICE_NULL, "group " SLICE_FMT, SLICE_ARG(g->id));
         else if (call_has(r->call, "execute") && g->parts.count > 0 &&

@@ -34,7 +34,7 @@ static int missing_refuse(struct slice name)
 /* "/opt/kafka/bin/kafka-topics.sh" is "kafka-topics". */
 static struct slice name_of(const char *program)
 {
-    const char *slash = strrchr(program, '/'), *name = slash != NULL ? slash + 1 : program;
+    const char *slash = strrchr(program, '/'), *name = slash != nullptr ? slash + 1 : program;
     size_t size = strlen(name);
     return slice_of(name, size > 3 && strcmp(name + size - 3, ".sh") == 0 ? size - 3 : size);
 }
@@ -68,7 +68,7 @@ int kafka_names_run(int argc, char **argv)
     FOR_EACH (tool, TOOLS, ARRAY_COUNT(TOOLS))
         if (slice_equals_text(name, (*tool)->name))
             call.tool = *tool;
-    if (call.tool == NULL)
+    if (call.tool == nullptr)
         return missing_refuse(name);
     signal(SIGPIPE, SIG_IGN);
     arena_init(&call.arena, 0);

@@ -7,11 +7,11 @@
 #include "proto/text/properties.h"
 
 static const struct tool_option EVERYWHERE[] = {
-    {"bootstrap-server broker-list", ONE, NULL},
-    {"command-config producer.config consumer.config", MANY, NULL},
-    {"command-property producer-property consumer-property", MANY, NULL},
-    {"help h", SWITCH, NULL},
-    {"version", SWITCH, NULL},
+    {"bootstrap-server broker-list", ONE, nullptr},
+    {"command-config producer.config consumer.config", MANY, nullptr},
+    {"command-property producer-property consumer-property", MANY, nullptr},
+    {"help h", SWITCH, nullptr},
+    {"version", SWITCH, nullptr},
     {0}};
 
 static bool has_word(const char *words, struct slice wanted)
@@ -32,18 +32,18 @@ static const struct tool_option *option_find(const struct tool *tool, struct sli
 {
     const struct tool_option *const tables[] = {tool->options, EVERYWHERE};
     FOR_EACH (table, tables, ARRAY_COUNT(tables))
-        for (const struct tool_option *it = *table; it->names != NULL; it++)
+        for (const struct tool_option *it = *table; it->names != nullptr; it++)
             if (has_word(it->names, name))
                 return it;
-    return NULL;
+    return nullptr;
 }
 
 static const struct tool_action *action_find(const struct tool *tool, struct slice name)
 {
-    for (const struct tool_action *it = tool->actions; it->name != NULL; it++)
+    for (const struct tool_action *it = tool->actions; it->name != nullptr; it++)
         if (slice_equals_text(name, it->name))
             return it;
-    return NULL;
+    return nullptr;
 }
 
 /* --- parsing --- */
@@ -61,20 +61,21 @@ static int unknown_refuse(const struct tool_call *t, struct slice name)
 /* After `--topic $EMPTY` the next option must not become the topic's name. */
 static bool is_value(const struct tool *tool, const struct tool_option *option, const char *word)
 {
-    if (word == NULL || (option->arity == OPTIONAL && *word == '-'))
+    if (word == nullptr || (option->arity == OPTIONAL && *word == '-'))
         return false;
     if (strncmp(word, "--", 2) != 0)
         return true;
     struct slice name = slice_of(word + 2, strcspn(word + 2, "="));
-    return name.size == 0 || (option_find(tool, name) == NULL && action_find(tool, name) == NULL);
+    return name.size == 0 ||
+           (option_find(tool, name) == nullptr && action_find(tool, name) == nullptr);
 }
 
 static int option_read(struct tool_call *t, struct slice name, char **words, int count, int *i)
 {
     const struct tool_option *option = option_find(t->tool, name);
     const char *behind = (const char *)name.data + name.size;
-    const char *next = *i + 1 < count ? words[*i + 1] : NULL;
-    if (option == NULL)
+    const char *next = *i + 1 < count ? words[*i + 1] : nullptr;
+    if (option == nullptr)
         return unknown_refuse(t, name);
     struct call_option given = {option, *behind == '=' ? behind + 1 : ""};
     if (option->arity == SWITCH && *behind == '=' && strcmp(behind, "=true") != 0)
@@ -99,10 +100,10 @@ static int word_read(struct tool_call *t, char **words, int count, int *i)
     size_t dashes = MIN(strspn(word, "-"), (size_t)2);
     struct slice name = slice_of(word + dashes, strcspn(word + dashes, "="));
     const struct tool_action *action =
-        (dashes == 0) == t->tool->by_word ? action_find(t->tool, name) : NULL;
-    if (action != NULL && t->action != NULL && t->action != action)
+        (dashes == 0) == t->tool->by_word ? action_find(t->tool, name) : nullptr;
+    if (action != nullptr && t->action != nullptr && t->action != action)
         return say(STATUS_USAGE, "%s and %s cannot be done at once", t->action->name, action->name);
-    if (action != NULL) {
+    if (action != nullptr) {
         t->action = action;
         return STATUS_DONE;
     }
@@ -120,16 +121,16 @@ int call_parse(struct tool_call *t, int count, char **words)
             return STATUS_USAGE;
     if (call_count(t, "help version") > 0)
         return STATUS_DONE;
-    if (t->action == NULL && call_has(t, "delete-config")) /* it can mean nothing else */
+    if (t->action == nullptr && call_has(t, "delete-config")) /* it can mean nothing else */
         t->action = action_find(t->tool, SLICE("alter"));
-    if (t->action == NULL) {
+    if (t->action == nullptr) {
         call_usage(t->tool);
         return say(STATUS_USAGE, "say what to do, such as %s%s", t->tool->by_word ? "" : "--",
                    t->tool->actions->name);
     }
     struct buffer names = {0};
     FOR_EACH (given, t->given.items, t->given.count)
-        if (given->option->actions != NULL &&
+        if (given->option->actions != nullptr &&
             !has_word(given->option->actions, slice_from_text(t->action->name)))
             return say(STATUS_USAGE, "--" SLICE_FMT " cannot be used with %s",
                        SLICE_ARG(first_name(given->option)), t->action->name);
@@ -148,13 +149,14 @@ void call_usage(const struct tool *tool)
     const struct tool_option *const tables[] = {tool->options, EVERYWHERE};
     fprintf(stderr, "%s, by Millrace. The options mean what they mean in Apache Kafka.\n\n",
             tool->name);
-    for (const struct tool_action *it = tool->actions; it->name != NULL && *it->name != '\0'; it++)
+    for (const struct tool_action *it = tool->actions; it->name != nullptr && *it->name != '\0';
+         it++)
         fprintf(stderr, "  %s%s\n", tool->by_word ? "" : "--", it->name);
     FOR_EACH (table, tables, ARRAY_COUNT(tables))
-        for (const struct tool_option *it = *table; it->names != NULL; it++) {
+        for (const struct tool_option *it = *table; it->names != nullptr; it++) {
             int width = fprintf(stderr, "  --" SLICE_FMT "%s", SLICE_ARG(first_name(it)),
                                 VALUES[it->arity]);
-            if (it->actions != NULL)
+            if (it->actions != nullptr)
                 fprintf(stderr, "%*s for: %s", MAX(44 - width, 0), "", it->actions);
             fputc('\n', stderr);
         }
@@ -172,7 +174,7 @@ const char *call_next(const struct tool_call *t, const char *name, size_t *at)
     while (*at < t->given.count)
         if (call_is(&t->given.items[(*at)++], name))
             return t->given.items[*at - 1].value;
-    return NULL;
+    return nullptr;
 }
 
 const char *call_value(const struct tool_call *t, const char *name)
@@ -182,7 +184,7 @@ const char *call_value(const struct tool_call *t, const char *name)
 
 bool call_has(const struct tool_call *t, const char *name)
 {
-    return call_value(t, name) != NULL;
+    return call_value(t, name) != nullptr;
 }
 
 int call_count(const struct tool_call *t, const char *names)
@@ -203,7 +205,7 @@ int call_one_of(const struct tool_call *t, const char *names, int least)
     int count = call_count(t, names);
     if (count >= least && count <= 1)
         return STATUS_DONE;
-    if (strchr(names, ' ') == NULL)
+    if (strchr(names, ' ') == nullptr)
         return say(STATUS_USAGE, "--%s is needed", names);
     return say(STATUS_USAGE, "give %s of these options: %s", count > 1 ? "only one" : "one", names);
 }
@@ -211,7 +213,7 @@ int call_one_of(const struct tool_call *t, const char *names, int least)
 int call_number(const struct tool_call *t, const char *name, int64_t min, int64_t max, int64_t *out)
 {
     const char *text = call_value(t, name);
-    if (text == NULL || slice_to_number(slice_from_text(text), min, max, out))
+    if (text == nullptr || slice_to_number(slice_from_text(text), min, max, out))
         return STATUS_DONE;
     return say(STATUS_USAGE, "--%s takes a whole number from %lld to %lld, not \"%s\"", name,
                (long long)min, (long long)max, text);
@@ -269,9 +271,9 @@ int pairs_gather(struct tool_call *t, struct pairs *p, const char *file_option, 
                  const char *known)
 {
     const char *text = call_value(t, file_option);
-    if (text != NULL && pairs_read(t, p, text) != STATUS_DONE)
+    if (text != nullptr && pairs_read(t, p, text) != STATUS_DONE)
         return STATUS_USAGE;
-    for (size_t at = 0; (text = call_next(t, option, &at)) != NULL;) {
+    for (size_t at = 0; (text = call_next(t, option, &at)) != nullptr;) {
         size_t size = strcspn(text, "=");
         pairs_put(t, p, slice_of(text, size), slice_from_text(text + size + (text[size] == '=')));
     }

@@ -39,9 +39,9 @@ void java_double(struct buffer *out, double number)
     }
     do
         snprintf(text, sizeof(text), "%.*E", ++decimals, number);
-    while (strtod(text, NULL) != number && decimals < DIGITS_MAX);
+    while (strtod(text, nullptr) != number && decimals < DIGITS_MAX);
     char *mark = strchr(text, 'E');
-    int exponent = (int)strtol(mark + 1, NULL, 10);
+    int exponent = (int)strtol(mark + 1, nullptr, 10);
     decimals -= mark[-1] == '0';
     if (exponent < -3 || exponent >= 7)
         buffer_printf(out, "%.*sE%d", (int)(mark - text), text, exponent);

@@ -9,12 +9,12 @@ int call_settings(struct tool_call *t)
 {
     struct settings *s = &t->cluster.settings;
     const char *text = getenv("MILLRACE_PROFILE");
-    int status = text != NULL && *text != '\0' ? settings_read_profile(s, text) : STATUS_DONE;
+    int status = text != nullptr && *text != '\0' ? settings_read_profile(s, text) : STATUS_DONE;
     for (size_t at = 0;
-         status == STATUS_DONE && (text = call_next(t, "command-config", &at)) != NULL;)
+         status == STATUS_DONE && (text = call_next(t, "command-config", &at)) != nullptr;)
         status = settings_read(s, text);
     for (size_t at = 0;
-         status == STATUS_DONE && (text = call_next(t, "command-property", &at)) != NULL;) {
+         status == STATUS_DONE && (text = call_next(t, "command-property", &at)) != nullptr;) {
         if (strncmp(text, "group.id=", 9) == 0) /* only the consumer's tool reads these two */
             settings_put(s, "group.id", text + 9);
         else if (strncmp(text, "enable.auto.commit=", 19) == 0)
@@ -22,12 +22,12 @@ int call_settings(struct tool_call *t)
         else
             status = settings_put_pair(s, text);
     }
-    if ((text = call_value(t, "bootstrap-server")) != NULL && *text == '\0')
+    if ((text = call_value(t, "bootstrap-server")) != nullptr && *text == '\0')
         return say(STATUS_USAGE, "--bootstrap-server is empty");
     if (call_one_of(t, "bootstrap-server bootstrap-controller", 0))
         return STATUS_USAGE;
-    text = text != NULL ? text : call_value(t, "bootstrap-controller");
-    if (text != NULL)
+    text = text != nullptr ? text : call_value(t, "bootstrap-controller");
+    if (text != nullptr)
         settings_put(s, "bootstrap.servers", text);
     if (status == STATUS_DONE)
         status = settings_check(s);
@@ -43,7 +43,7 @@ int call_connect(struct tool_call *t)
 
 int call_ask(struct tool_call *t, int16_t api_key, const void *in, void *out)
 {
-    return cluster_ask(&t->cluster, NULL, api_key, INT16_MAX, in, out);
+    return cluster_ask(&t->cluster, nullptr, api_key, INT16_MAX, in, out);
 }
 
 /* --- brokers and topics --- */
@@ -67,7 +67,7 @@ int call_brokers(struct tool_call *t, bool fenced, struct describe_cluster_respo
         return say_refused(out->error_code, out->error_message, "the cluster");
     if (out->brokers_count > 0)
         qsort(out->brokers, (size_t)out->brokers_count, sizeof(*out->brokers), broker_compare);
-    return cluster_metadata(&t->cluster, NULL, 0, &m);
+    return cluster_metadata(&t->cluster, nullptr, 0, &m);
 }
 
 int pattern_read(struct slice text, struct regex **out)
@@ -87,9 +87,9 @@ int topics_mark(const struct tool_call *t, struct slice list, const struct metad
     struct buffer all = {0};
     struct regex *re;
     int status = STATUS_DONE;
-    while (list.size > 0 && strchr(OUTER, list.data[0]) != NULL)
+    while (list.size > 0 && strchr(OUTER, list.data[0]) != nullptr)
         list = slice_of(list.data + 1, list.size - 1);
-    while (list.size > 0 && strchr(OUTER, list.data[list.size - 1]) != NULL)
+    while (list.size > 0 && strchr(OUTER, list.data[list.size - 1]) != nullptr)
         list.size--;
     FOR_EACH (c, list.data, list.size)
         if (*c != ' ')
@@ -113,11 +113,11 @@ int call_topics(struct tool_call *t, const char *pattern, bool internal,
                 struct metadata_response *out)
 {
     int32_t kept = 0;
-    int status = cluster_metadata(&t->cluster, NULL, -1, out);
+    int status = cluster_metadata(&t->cluster, nullptr, -1, out);
     if (status != STATUS_DONE)
         return status;
     bool *marked = arena_need(&t->arena, (size_t)out->topics_count + 1);
-    status = topics_mark(t, slice_from_text(pattern != NULL ? pattern : ".*"), out, marked);
+    status = topics_mark(t, slice_from_text(pattern != nullptr ? pattern : ".*"), out, marked);
     for (int32_t i = 0; i < out->topics_count; i++)
         if (marked[i] && (internal || !out->topics[i].is_internal))
             out->topics[kept++] = out->topics[i];
@@ -136,7 +136,7 @@ static int groups_add(struct tool_call *t, int32_t broker_id, struct list_groups
     struct list_groups_request in = {0};
     struct list_groups_response one;
     out->error_code = ERR_COORDINATOR_NOT_AVAILABLE;
-    if (node == NULL || !cluster_stream(c, node))
+    if (node == nullptr || !cluster_stream(c, node))
         return STATUS_DONE;
     int status = cluster_ask(c, node->stream, API_LIST_GROUPS, INT16_MAX, &in, &one);
     cluster_stream_close(node);

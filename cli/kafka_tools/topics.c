@@ -20,12 +20,12 @@ int topics_find(struct tool_call *t, struct metadata_response *out)
 {
     const char *name = call_value(t, "topic"), *id_text = call_value(t, "topic-id");
     struct uuid id = UUID_ZERO;
-    if (id_text != NULL && uuid_from_text(slice_from_text(id_text), &id) < 0)
+    if (id_text != nullptr && uuid_from_text(slice_from_text(id_text), &id) < 0)
         return say(STATUS_USAGE, "\"%s\" is not the id of a topic", id_text);
     bool by_id = !uuid_is_zero(id);
     int status = call_connect(t);
     if (status == STATUS_DONE)
-        status = call_topics(t, by_id ? NULL : name, !call_has(t, "exclude-internal"), out);
+        status = call_topics(t, by_id ? nullptr : name, !call_has(t, "exclude-internal"), out);
     if (status != STATUS_DONE)
         return status;
     int32_t kept = 0;
@@ -33,7 +33,7 @@ int topics_find(struct tool_call *t, struct metadata_response *out)
         if (!by_id || uuid_equal(topic->topic_id, id))
             out->topics[kept++] = *topic;
     out->topics_count = kept;
-    if (kept > 0 || call_has(t, "if-exists") || (!by_id && name == NULL))
+    if (kept > 0 || call_has(t, "if-exists") || (!by_id && name == nullptr))
         return STATUS_DONE;
     print_text(FAILED "Topic%s '%s' does not exist as expected\n", by_id ? "Id" : "",
                by_id ? id_text : name);
@@ -81,9 +81,9 @@ static int configs_read(struct tool_call *t, struct create_topics_topic *topic)
 {
     struct pairs pairs = {0};
     const char *text;
-    for (size_t at = 0; (text = call_next(t, "config", &at)) != NULL;) {
+    for (size_t at = 0; (text = call_next(t, "config", &at)) != nullptr;) {
         const char *equals = strchr(text, '=');
-        if (equals == NULL)
+        if (equals == nullptr)
             return say(STATUS_USAGE, "write --config as key=value, not \"%s\"", text);
         pairs_put(t, &pairs, slice_trim(slice_of(text, (size_t)(equals - text))),
                   slice_trim(slice_from_text(equals + 1)));
@@ -182,7 +182,7 @@ static const struct tool_action ACTIONS[] = {
     {"list", list},   {"describe", topics_describe}, {"create", create},
     {"alter", alter}, {"delete", remove_topics},     {0}};
 
-static const struct tool_option OPTIONS[] = {{"topic", ONE, NULL},
+static const struct tool_option OPTIONS[] = {{"topic", ONE, nullptr},
                                              {"topic-id", ONE, "describe"},
                                              {"partitions", ONE, "create alter"},
                                              {"replication-factor", ONE, "create"},
@@ -190,13 +190,13 @@ static const struct tool_option OPTIONS[] = {{"topic", ONE, NULL},
                                              {"config", MANY, "create"},
                                              {"if-not-exists", SWITCH, "create"},
                                              {"if-exists", SWITCH, "describe alter delete"},
-                                             {"exclude-internal", SWITCH, NULL},
+                                             {"exclude-internal", SWITCH, nullptr},
                                              {"topics-with-overrides", SWITCH, "describe"},
                                              {"under-replicated-partitions", SWITCH, "describe"},
                                              {"unavailable-partitions", SWITCH, "describe"},
                                              {"under-min-isr-partitions", SWITCH, "describe"},
                                              {"at-min-isr-partitions", SWITCH, "describe"},
-                                             {"partition-size-limit-per-response", ONE, NULL},
+                                             {"partition-size-limit-per-response", ONE, nullptr},
                                              {0}};
 
 const struct tool KAFKA_TOPICS = {"kafka-topics", ACTIONS, OPTIONS, false};

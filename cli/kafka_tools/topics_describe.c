@@ -25,14 +25,14 @@ static const struct list_partition_reassignments_partition *move_find(const stru
         FOR_EACH (it, topic->partitions, topic->partitions_count)
             if (it->partition_index == partition && slice_equal(topic->name, d->topic->name))
                 return it;
-    return NULL;
+    return nullptr;
 }
 
 /* Replicas that a move is adding do not count yet. */
 static int32_t replicas_wanted(const struct description *d, int32_t partition, int32_t replicas)
 {
     const struct list_partition_reassignments_partition *move = move_find(d, partition);
-    return move != NULL ? move->replicas_count - move->adding_replicas_count : replicas;
+    return move != nullptr ? move->replicas_count - move->adding_replicas_count : replicas;
 }
 
 static bool is_reported(const struct description *d,
@@ -75,7 +75,7 @@ static void partition_print(const struct description *d,
         print_text("\tLeader: none");
     ids_print("Replicas", p->replica_nodes, p->replica_nodes_count);
     ids_print("Isr", p->isr_nodes, p->isr_nodes_count);
-    if (move != NULL) {
+    if (move != nullptr) {
         ids_print("Adding Replicas", move->adding_replicas, move->adding_replicas_count);
         ids_print("Removing Replicas", move->removing_replicas, move->removing_replicas_count);
     }
@@ -104,7 +104,8 @@ static int partitions_print(const struct description *d)
                 if (is_reported(d, p))
                     partition_print(d, p);
         }
-        if (out.next_cursor == NULL || out.next_cursor->partition_index <= cursor.partition_index)
+        if (out.next_cursor == nullptr ||
+            out.next_cursor->partition_index <= cursor.partition_index)
             return STATUS_DONE;
         cursor.partition_index = out.next_cursor->partition_index;
     }
@@ -149,7 +150,7 @@ int topics_describe(struct tool_call *t)
         return STATUS_REFUSED;
     FOR_EACH (topic, m.topics, m.topics_count) {
         d.topic = topic;
-        if (config_describe(&t->cluster, RESOURCE_TOPIC, topic->name, NULL, 0, &d.configs))
+        if (config_describe(&t->cluster, RESOURCE_TOPIC, topic->name, nullptr, 0, &d.configs))
             return STATUS_REFUSED;
         if (heads)
             head_print(&d);

@@ -30,12 +30,12 @@ static int way_add(struct going_back *g, struct comparing *w)
                       .source = w->source,
                       .next = w->at_source.end};
     int status = w->at_source.end > w->mirror_end ? compare_partition(w) : STATUS_DONE;
-    if (w->difference == NULL && (way.next < w->mirror_end || way.next < w->at_here.start)) {
+    if (w->difference == nullptr && (way.next < w->mirror_end || way.next < w->at_here.start)) {
         w->offset = way.next;
         w->difference = way.next < w->mirror_end ? "the source has lost records since the promotion"
                                                  : "this cluster has deleted the record already";
     }
-    if (status == STATUS_DONE && w->difference != NULL)
+    if (status == STATUS_DONE && w->difference != nullptr)
         return say(
             STATUS_REFUSED, "nothing was sent: topic " SLICE_FMT ", partition %d, offset %lld: %s",
             SLICE_ARG(w->here.topic), w->here.partition, (long long)w->offset, w->difference);
@@ -107,7 +107,7 @@ static int step(struct going_back *g, const char *action, struct alter_mirror_re
         return STATUS_DONE;
     g->steps.action = slice_from_text(action);
     for (int64_t end_ms = clock_monotonic_ms() + LEAD_PATIENCE_MS;
-         !cluster_metadata_again(g->sides.here, NULL, 0, &m);)
+         !cluster_metadata_again(g->sides.here, nullptr, 0, &m);)
         if (!cluster_again(ERR_NETWORK_EXCEPTION, end_ms))
             return say(STATUS_UNREACHED, "this cluster does not answer. Run this again");
     return mirror_alter(g->sides.here, &g->steps, out);
@@ -251,7 +251,7 @@ static void copy_await(struct going_back *g)
         if (mirrors_describe(c, &in, &out) == STATUS_DONE && !out.mirrors->paused)
             FOR_EACH (t, out.mirrors->topics, out.mirrors->topics_count)
                 lags = lags || (t->lag != 0 && slice_equals_text(t->state, "following") &&
-                                map_find(&g->topics, t->name) != NULL);
+                                map_find(&g->topics, t->name) != nullptr);
         cluster_scratch_end(c, kept);
     }
 }
@@ -283,7 +283,7 @@ static int hand_over(struct going_back *g, bool named)
 static int go(struct going_back *g, const struct args *a)
 {
     struct alter_mirror_response out;
-    bool follow = arg(a, "follow") != NULL;
+    bool follow = arg(a, "follow") != nullptr;
     if (follow && g->ways.count == 0)
         return say(STATUS_REFUSED, "no topic of mirror %s is promoted", a->words.items[0]);
     int status =
@@ -330,10 +330,10 @@ int run_mirror_back(struct cluster *c, const struct args *a)
     int status = sides_open(&g.sides, c, a);
     if (status == STATUS_DONE)
         status = prepare(&g);
-    if (status == STATUS_DONE && arg(a, "dry-run") == NULL)
+    if (status == STATUS_DONE && arg(a, "dry-run") == nullptr)
         status = go(&g, a);
     if (status == STATUS_DONE)
-        summary_print(&g, arg(a, "dry-run") != NULL);
+        summary_print(&g, arg(a, "dry-run") != nullptr);
     FOR_EACH (w, g.ways.items, g.ways.count) {
         open += w->open;
         way_deinit(w);

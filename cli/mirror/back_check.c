@@ -15,7 +15,7 @@ static int limits_read(struct cluster *c, struct slice topic, int64_t limits[LIM
 {
     struct describe_configs_result all;
     bool stamps = false;
-    int status = config_describe(c, RESOURCE_TOPIC, topic, NULL, 0, &all);
+    int status = config_describe(c, RESOURCE_TOPIC, topic, nullptr, 0, &all);
     if (status != STATUS_DONE)
         return status;
     FOR_EACH (it, all.configs, all.configs_count) {
@@ -24,7 +24,7 @@ static int limits_read(struct cluster *c, struct slice topic, int64_t limits[LIM
             if (slice_equals_text(it->name, NAMES[i]) && it->value.size > 0)
                 limits[i] = strtoll(
                     (const char *)arena_printf(&c->arena, SLICE_FMT, SLICE_ARG(it->value)).data,
-                    NULL, 10);
+                    nullptr, 10);
     }
     if (stamps)
         limits[BEFORE] = limits[AFTER] = limits[DIFFERENCE] = INT64_MAX;

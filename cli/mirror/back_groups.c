@@ -19,7 +19,7 @@ static int64_t offset_for(const struct returning *g, struct slice topic, int32_t
                           int64_t offset)
 {
     const struct back_ends *ends = map_find(g->topics, topic);
-    return ends != NULL && partition >= 0 && partition < ends->count
+    return ends != nullptr && partition >= 0 && partition < ends->count
                ? MIN(offset, ends->offsets[partition])
                : -1;
 }
@@ -41,7 +41,7 @@ static int still_here(struct slice id)
 static bool reads_any(const struct returning *g, const struct group *group)
 {
     FOR_EACH (p, group->parts.items, group->parts.count)
-        if (map_find(g->topics, p->topic) != NULL)
+        if (map_find(g->topics, p->topic) != nullptr)
             return true;
     return false;
 }
@@ -209,8 +209,8 @@ static bool groups_list(struct cluster *c, struct map *ids)
 {
     struct metadata_response m;
     struct describe_cluster_response live;
-    if (!cluster_metadata_again(c, NULL, 0, &m) ||
-        cluster_ask(c, NULL, API_DESCRIBE_CLUSTER, 0, &(struct describe_cluster_request){0},
+    if (!cluster_metadata_again(c, nullptr, 0, &m) ||
+        cluster_ask(c, nullptr, API_DESCRIBE_CLUSTER, 0, &(struct describe_cluster_request){0},
                     &live) != STATUS_DONE)
         return false;
     FOR_EACH (broker, live.brokers, live.brokers_count) {

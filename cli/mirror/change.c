@@ -25,7 +25,7 @@ static struct alter_mirror_request request_of(struct cluster *c, const struct ar
     return (struct alter_mirror_request){
         .action = slice_from_text(a->command->verb),
         .mirror = slice_from_text(a->words.count > 0 ? a->words.items[0] : "default"),
-        .topics = topics > 0 ? cluster_names(c, a->words.items + 1, topics) : NULL,
+        .topics = topics > 0 ? cluster_names(c, a->words.items + 1, topics) : nullptr,
         .topics_count = topics};
 }
 
@@ -39,10 +39,10 @@ static void settings_read_options(struct cluster *c, const struct args *a,
         const char *given = arg(a, SETTINGS[i][0]);
         bool is_switch =
             strcmp(SETTINGS[i][0], "keep-longer") == 0 || strcmp(SETTINGS[i][0], "consistent") == 0;
-        if (given != NULL)
+        if (given != nullptr)
             in->settings[in->settings_count++] = (struct alter_mirror_setting){
                 slice_from_text(SETTINGS[i][1]), slice_from_text(is_switch                ? "true"
-                                                                 : sets && *given == '\0' ? NULL
+                                                                 : sets && *given == '\0' ? nullptr
                                                                                           : given)};
     }
 }
@@ -50,7 +50,7 @@ static void settings_read_options(struct cluster *c, const struct args *a,
 /* Here --accept holds for this command only. */
 static int accept_once(struct cluster *c, const struct args *a, struct alter_mirror_request *in)
 {
-    if (in->settings == NULL)
+    if (in->settings == nullptr)
         settings_read_options(c, a, in);
     FOR_EACH (s, in->settings, in->settings_count)
         s->name = slice_equals_text(s->name, "accept") ? SLICE("accept.once") : s->name;
@@ -63,12 +63,12 @@ int run_mirror_create(struct cluster *c, const struct args *a)
     struct alter_mirror_response out;
     bool sets = slice_equals_text(in.action, "set");
     settings_read_options(c, a, &in);
-    if (strchr(arg(a, "registry") ?: "", '@') != NULL) /* the audit would show it */
+    if (strchr(arg(a, "registry") ?: "", '@') != nullptr) /* the audit would show it */
         return say(STATUS_USAGE, "--registry takes no login. That belongs into the mirror's file, "
                                  "as basic.auth.user.info");
-    if (arg(a, "no-consistent") != NULL && arg(a, "consistent") != NULL)
+    if (arg(a, "no-consistent") != nullptr && arg(a, "consistent") != nullptr)
         return say(STATUS_USAGE, "give either --consistent or --no-consistent");
-    if (arg(a, "no-consistent") != NULL)
+    if (arg(a, "no-consistent") != nullptr)
         in.settings[in.settings_count++] =
             (struct alter_mirror_setting){SLICE("consistent"), SLICE_NULL};
     if (slice_is_null(in.source) && (!sets || in.settings_count == 0))
@@ -103,13 +103,13 @@ static int skips_read(struct cluster *c, struct slice rest, struct alter_mirror_
 static int losses_print(struct cluster *c, const struct args *a, struct alter_mirror_request in,
                         struct alter_mirror_response *told)
 {
-    bool dry = arg(a, "dry-run") != NULL;
+    bool dry = arg(a, "dry-run") != nullptr;
     in.action = arena_printf(&c->arena, SLICE_FMT "-dry-run", SLICE_ARG(in.action));
     int status = mirror_alter(c, &in, told);
     struct slice why = told->error_message;
     if (status != STATUS_DONE)
         return !dry && why.size > 0 &&
-                       memmem(why.data, why.size, in.action.data, in.action.size) != NULL
+                       memmem(why.data, why.size, in.action.data, in.action.size) != nullptr
                    ? say(STATUS_DONE, "going on without a count of what is given up")
                    : status;
     (void)findings_print(c, told->findings, told->findings_count);
@@ -155,9 +155,9 @@ int run_mirror_change(struct cluster *c, const struct args *a)
     struct alter_mirror_request in = request_of(c, a);
     struct alter_mirror_response out, told = {0};
     int status = STATUS_DONE;
-    bool cuts = arg(a, "cut") != NULL, dry = arg(a, "dry-run") != NULL;
-    in.force = cuts || arg(a, "force") != NULL;
-    if (arg(a, "from") != NULL)
+    bool cuts = arg(a, "cut") != nullptr, dry = arg(a, "dry-run") != nullptr;
+    in.force = cuts || arg(a, "force") != nullptr;
+    if (arg(a, "from") != nullptr)
         status = skips_read(c, slice_from_text(arg(a, "from")), &in);
     if (status == STATUS_DONE && (cuts || dry || in.settings_count > 0))
         status = losses_print(c, a, in, &told);
@@ -187,7 +187,7 @@ static struct outcome outcome_look(struct cluster *c, struct slice name, int64_t
     struct metadata_response m;
     struct outcome o = {0};
     struct arena kept = cluster_scratch(c);
-    if (cluster_metadata_again(c, NULL, 0, &m) &&
+    if (cluster_metadata_again(c, nullptr, 0, &m) &&
         channel_ask(c->first, API_DESCRIBE_MIRRORS, 0, &in, &c->arena, &out, PROMOTE_MS) == 0 &&
         out.mirrors_count == 1) {
         FOR_EACH (t, out.mirrors->topics, out.mirrors->topics_count) {
@@ -230,8 +230,8 @@ int run_mirror_promote(struct cluster *c, const struct args *a)
     int64_t limit_ms = PROMOTE_MS;
     int status = arg_number(a, "timeout", 1, 3600000, &limit_ms);
     in.timeout_ms = (int32_t)limit_ms;
-    in.fence = arg(a, "fence") != NULL;
-    in.holds = arg(a, "keep-way-back") != NULL;
+    in.fence = arg(a, "fence") != nullptr;
+    in.holds = arg(a, "keep-way-back") != nullptr;
     if (status == STATUS_DONE)
         status = accept_once(c, a, &in);
     if (status == STATUS_DONE)
@@ -240,7 +240,7 @@ int run_mirror_promote(struct cluster *c, const struct args *a)
                          in.topics_count > 0 ? "these topics" : "all topics", a->words.items[0]);
     int64_t began_ms = clock_monotonic_ms();
     if (status == STATUS_DONE)
-        status = cluster_metadata(c, NULL, 0, &m); /* learns the other brokers */
+        status = cluster_metadata(c, nullptr, 0, &m); /* learns the other brokers */
     if (status == STATUS_DONE)
         status = mirror_alter(c, &in, &out);
     if (status != STATUS_DONE)
@@ -283,18 +283,18 @@ int run_mirror_failover(struct cluster *c, const struct args *a)
     struct alter_mirror_request in = request_of(c, a);
     struct alter_mirror_response told = {0};
     const char *accepted = arg(a, "accept");
-    if (accepted != NULL && strcmp(accepted, "torn-transactions") != 0)
+    if (accepted != nullptr && strcmp(accepted, "torn-transactions") != 0)
         return say(STATUS_USAGE, "--accept takes only torn-transactions here");
-    if (accepted != NULL && arg(a, "consistent") != NULL)
+    if (accepted != nullptr && arg(a, "consistent") != nullptr)
         return say(STATUS_USAGE, "give either --consistent or --accept torn-transactions");
-    if (accepted == NULL)
+    if (accepted == nullptr)
         in.action = SLICE("failover-consistent");
     int64_t age_ms = 0;
     int status = arg_number(a, "max-age", 1, INT32_MAX, &age_ms);
     in.timeout_ms = (int32_t)age_ms;
     if (status == STATUS_DONE)
         status = losses_print(c, a, in, &told);
-    if (status != STATUS_DONE || arg(a, "dry-run") != NULL)
+    if (status != STATUS_DONE || arg(a, "dry-run") != nullptr)
         return status;
     status = args_confirm(a, "Take writes here, and give up this and what mirror %s has not seen?",
                           a->words.items[0]);
@@ -319,7 +319,7 @@ int run_mirror_turn(struct cluster *c, const struct args *a)
     FOR_EACH (it, told.findings, status == STATUS_REFUSED ? told.findings_count : 0)
         if (it->problem && !slice_equal(it->sentence, told.error_message))
             say(status, SLICE_FMT, SLICE_ARG(it->sentence)); /* each loss has a name to accept */
-    if (status != STATUS_DONE || arg(a, "dry-run") != NULL)
+    if (status != STATUS_DONE || arg(a, "dry-run") != nullptr)
         return status;
     status =
         args_confirm(a,

@@ -22,16 +22,16 @@ int compare_rules_read(struct cluster *c, struct slice topic, struct comparing *
     bool deletes = false;
     w->expired_ms = INT64_MIN;
     w->read_ms = clock_wall_ms();
-    int status = config_describe(c, 2, topic, NULL, 0, &all);
+    int status = config_describe(c, 2, topic, nullptr, 0, &all);
     if (status != STATUS_DONE)
         return status;
     FOR_EACH (it, all.configs, all.configs_count) {
         const char *value =
             (const char *)arena_printf(&c->arena, SLICE_FMT, SLICE_ARG(it->value)).data;
-        int64_t number = strtoll(value, NULL, 10);
+        int64_t number = strtoll(value, nullptr, 10);
         if (slice_equals_text(it->name, "cleanup.policy")) {
-            w->compacted = strstr(value, "compact") != NULL;
-            deletes = strstr(value, "delete") != NULL;
+            w->compacted = strstr(value, "compact") != nullptr;
+            deletes = strstr(value, "delete") != nullptr;
         } else if (slice_equals_text(it->name, "retention.ms") && number >= 0) {
             w->expired_ms = MAX(w->expired_ms, clock_wall_ms() - number);
         } else if (slice_equals_text(it->name, "retention.bytes") && number >= 0) {
@@ -44,7 +44,7 @@ int compare_rules_read(struct cluster *c, struct slice topic, struct comparing *
 
 static void differ(struct comparing *w, int64_t offset, const char *difference)
 {
-    if (w->difference != NULL && w->offset <= offset)
+    if (w->difference != nullptr && w->offset <= offset)
         return;
     w->offset = offset;
     w->difference = offset >= w->mirror_end && difference != NOT_THERE ? FORGOTTEN : difference;
@@ -106,7 +106,7 @@ static int batches_compare(struct comparing *w, struct cursor *source, struct cu
     int status = cursor_step(source);
     if (status == STATUS_DONE)
         status = cursor_step(here);
-    while (status == STATUS_DONE && w->difference == NULL && (source->has || here->has)) {
+    while (status == STATUS_DONE && w->difference == nullptr && (source->has || here->has)) {
         int64_t there = source->has ? source->h.base_offset : INT64_MAX;
         int64_t ours = here->has ? here->h.base_offset : INT64_MAX;
         /* A log may begin within a batch. */
@@ -147,7 +147,7 @@ static int walk_step(struct walk *k)
 {
     for (;;) {
         struct slice body;
-        int rc = k->it.at != NULL ? record_next(&k->it, &k->record) : 0;
+        int rc = k->it.at != nullptr ? record_next(&k->it, &k->record) : 0;
         k->offset = k->cursor->h.base_offset + k->record.offset_delta;
         if (rc > 0 && k->offset >= k->from)
             return STATUS_DONE;
@@ -181,7 +181,7 @@ static void key_note(struct map *doubts, const struct walk *k, const char *diffe
     if (slice_is_null(k->record.key))
         return; /* compaction drops these */
     free(map_remove(doubts, k->record.key));
-    if (difference == NULL || slice_is_null(k->record.value))
+    if (difference == nullptr || slice_is_null(k->record.value))
         return;
     struct doubt *doubt = mem_alloc(sizeof(*doubt));
     *doubt = (struct doubt){k->offset, difference};
@@ -195,7 +195,7 @@ static int records_walk(struct comparing *w, struct walk *source, struct walk *h
     int status = walk_step(source);
     if (status == STATUS_DONE)
         status = walk_step(here);
-    while (status == STATUS_DONE && w->difference == NULL &&
+    while (status == STATUS_DONE && w->difference == nullptr &&
            (offset = MIN(source->offset, here->offset)) < (doubts->count > 0 ? INT64_MAX : end)) {
         bool there = source->offset == offset, ours = here->offset == offset;
         bool excused = (there && ours) || offset >= end ||
@@ -203,7 +203,7 @@ static int records_walk(struct comparing *w, struct walk *source, struct walk *h
         if (there && ours && !same_record(w, source, here))
             differ(w, offset, OTHER);
         w->bytes += there && ours ? (int64_t)here->record.size : 0;
-        key_note(doubts, there ? source : here, excused ? NULL : there ? NOT_HERE : NOT_THERE);
+        key_note(doubts, there ? source : here, excused ? nullptr : there ? NOT_HERE : NOT_THERE);
         if (there)
             status = walk_step(source);
         if (ours && status == STATUS_DONE)
@@ -218,7 +218,7 @@ static int records_compare(struct comparing *w, struct cursor *source, struct cu
     struct walk b = {.cursor = here, .from = here->next};
     struct map doubts = {0};
     int status = records_walk(w, &a, &b, &doubts);
-    bool complete = status == STATUS_DONE && w->difference == NULL;
+    bool complete = status == STATUS_DONE && w->difference == nullptr;
     MAP_FOR_EACH (entry, &doubts) {
         struct doubt *doubt = entry->value;
         if (complete && doubt->offset >= source->start)

@@ -78,7 +78,7 @@ static int16_t fetch_once(struct cursor *k)
 static int fail(struct cursor *k, int16_t err)
 {
     k->error_code = err;
-    const char *hint = err == ERR_OFFSET_OUT_OF_RANGE ? "the records were deleted" : NULL;
+    const char *hint = err == ERR_OFFSET_OUT_OF_RANGE ? "the records were deleted" : nullptr;
     return say_refused(err, slice_from_text(hint), "topic " SLICE_FMT ", partition %d, offset %lld",
                        SLICE_ARG(k->lead.topic), k->lead.partition, (long long)k->next);
 }
@@ -106,8 +106,9 @@ static bool is_left_out(struct cursor *k)
     }
     if (batch_is_control(&k->h))
         map_remove(&k->aborting, MAP_KEY(k->h.producer_id));
-    return batch_is_control(&k->h) || (batch_is_transactional(&k->h) &&
-                                       map_find(&k->aborting, MAP_KEY(k->h.producer_id)) != NULL);
+    return batch_is_control(&k->h) ||
+           (batch_is_transactional(&k->h) &&
+            map_find(&k->aborting, MAP_KEY(k->h.producer_id)) != nullptr);
 }
 
 int cursor_step(struct cursor *k)

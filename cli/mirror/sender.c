@@ -52,7 +52,7 @@ int sender_start(struct mirror_sender *s, struct cluster *source)
     int64_t deadline_ms = clock_monotonic_ms() + LEAD_PATIENCE_MS;
     int status;
     do {
-        status = cluster_ask(source, NULL, API_INIT_PRODUCER_ID, TXN_VERSION, &in, &out);
+        status = cluster_ask(source, nullptr, API_INIT_PRODUCER_ID, TXN_VERSION, &in, &out);
     } while (status == STATUS_DONE && cluster_again(out.error_code, deadline_ms));
     if (status != STATUS_DONE)
         return status;
@@ -88,8 +88,8 @@ static int16_t coordinator_find(struct stand_in *t)
         .key_type = 1, .coordinator_keys = &id, .coordinator_keys_count = 1};
     struct find_coordinator_response out;
     struct metadata_response m;
-    if (!cluster_metadata_again(c, NULL, 0, &m) ||
-        cluster_ask(c, NULL, API_FIND_COORDINATOR, INT16_MAX, &in, &out) != STATUS_DONE ||
+    if (!cluster_metadata_again(c, nullptr, 0, &m) ||
+        cluster_ask(c, nullptr, API_FIND_COORDINATOR, INT16_MAX, &in, &out) != STATUS_DONE ||
         out.coordinators_count != 1)
         return ERR_COORDINATOR_NOT_AVAILABLE;
     t->coordinator.leader = out.coordinators->node_id;
@@ -120,7 +120,7 @@ static const struct describe_producers_partition *producers_read(struct way *w)
     struct describe_producers_response out;
     if (!lead_ask(&w->source, API_DESCRIBE_PRODUCERS, 0, &in, &w->source.cluster->arena, &out) ||
         out.topics_count != 1 || out.topics->partitions_count != 1)
-        return NULL;
+        return nullptr;
     return out.topics->partitions;
 }
 
@@ -128,7 +128,7 @@ static const struct describe_producers_partition *producers_read(struct way *w)
 static int16_t txn_adopt(struct way *w, struct stand_in *t)
 {
     const struct describe_producers_partition *p = producers_read(w);
-    if (p == NULL)
+    if (p == nullptr)
         return ERR_NETWORK_EXCEPTION;
     FOR_EACH (it, p->active_producers, p->active_producers_count)
         if (it->producer_id == t->producer_id && it->producer_epoch == t->epoch)
@@ -143,8 +143,8 @@ static int16_t txn_rule_out(struct way *w)
 {
     const struct describe_producers_partition *p = producers_read(w);
     int64_t open = 0;
-    if (p == NULL || p->error_code != ERR_NONE)
-        return p != NULL ? p->error_code : ERR_NETWORK_EXCEPTION;
+    if (p == nullptr || p->error_code != ERR_NONE)
+        return p != nullptr ? p->error_code : ERR_NETWORK_EXCEPTION;
     FOR_EACH (it, p->active_producers, p->active_producers_count)
         open += it->current_txn_start_offset >= 0;
     if (open <= (int64_t)w->open)
@@ -164,7 +164,7 @@ static int16_t producer_find(struct way *w, struct stand_in *t)
                                           .producer_epoch = -1};
     struct init_producer_id_response out;
     const struct channel *any = w->source.cluster->first;
-    bool tells = any == NULL || channel_version(any, API_DESCRIBE_TRANSACTIONS, 0) == 0;
+    bool tells = any == nullptr || channel_version(any, API_DESCRIBE_TRANSACTIONS, 0) == 0;
     int16_t err =
         tells ? coordinator_ask(t, API_DESCRIBE_TRANSACTIONS, &question, &known) : txn_rule_out(w);
     if (tells && err == ERR_NONE &&
@@ -190,7 +190,7 @@ static int16_t producer_find(struct way *w, struct stand_in *t)
 static int16_t txn_open(struct way *w, struct stand_in **found)
 {
     struct stand_in *t = map_find(&w->producers, MAP_KEY(w->cursor.h.producer_id));
-    if (t == NULL) {
+    if (t == nullptr) {
         t = mem_alloc(sizeof(*t));
         *t = (struct stand_in){.coordinator = {w->source.cluster, .leader = -1}, .producer_id = -1};
         snprintf(t->id, sizeof(t->id), "millrace-back-" SLICE_FMT "-%d-%lld",
@@ -288,10 +288,10 @@ static void produce_once(struct parcel *parcels, size_t count, struct slice tran
     struct produce_request in = {transactional_id, -1, PRODUCE_MS,
                                  .topic_data = produce_topic_array(arena, (int32_t)count)};
     struct produce_partition *next = produce_partition_array(arena, (int32_t)count);
-    struct produce_topic *topic = NULL;
+    struct produce_topic *topic = nullptr;
     struct produce_response out;
     FOR_EACH (p, parcels, count) {
-        if (topic == NULL || !slice_equal(topic->name, p->way->source.topic)) {
+        if (topic == nullptr || !slice_equal(topic->name, p->way->source.topic)) {
             topic = &in.topic_data[in.topic_data_count++];
             *topic = (struct produce_topic){.name = p->way->source.topic, .partition_data = next};
         }

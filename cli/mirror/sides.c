@@ -39,7 +39,7 @@ int mirrors_describe(struct cluster *c, const struct describe_mirrors_request *i
 {
     int status = require(c);
     if (status == STATUS_DONE)
-        status = cluster_ask(c, NULL, API_DESCRIBE_MIRRORS, 0, in, out);
+        status = cluster_ask(c, nullptr, API_DESCRIBE_MIRRORS, 0, in, out);
     if (status == STATUS_DONE)
         status = refusal(out->error_code, out->error_message, in->mirror);
     if (status == STATUS_DONE && !slice_is_null(in->mirror) && out->mirrors_count != 1)
@@ -62,11 +62,11 @@ int mirror_alter(struct cluster *c, const struct alter_mirror_request *in,
                  struct alter_mirror_response *out)
 {
     int status = require(c);
-    if (setting(&c->settings, "request.timeout.ms") == NULL)
+    if (setting(&c->settings, "request.timeout.ms") == nullptr)
         settings_put(&c->settings, "request.timeout.ms", "120000"); /* the source may be slow */
     machine_watch(c->first);
     if (status == STATUS_DONE)
-        status = cluster_ask(c, NULL, API_ALTER_MIRROR, 0, in, out);
+        status = cluster_ask(c, nullptr, API_ALTER_MIRROR, 0, in, out);
     return status == STATUS_DONE ? refusal(out->error_code, out->error_message, in->mirror)
                                  : status;
 }
@@ -123,11 +123,11 @@ static int source_settings(struct sides *s, const struct args *a)
     char *file = slice_to_text(s->mirror.file), *address = slice_to_text(s->mirror.source);
     const char *given = arg(a, "source-config");
     int status = STATUS_DONE;
-    if (given != NULL || access(file, R_OK) == 0)
-        status = settings_read(settings, given != NULL ? given : file);
+    if (given != nullptr || access(file, R_OK) == 0)
+        status = settings_read(settings, given != nullptr ? given : file);
     if (status == STATUS_DONE)
         status = settings_check(settings);
-    if (setting(settings, "bootstrap.servers") == NULL)
+    if (setting(settings, "bootstrap.servers") == nullptr)
         settings_put(settings, "bootstrap.servers", address);
     free(file);
     free(address);
@@ -152,7 +152,7 @@ int sides_open(struct sides *s, struct cluster *c, const struct args *a)
         return status;
     status = cluster_start(&s->source);
     if (status == STATUS_DONE)
-        status = cluster_metadata(&s->source, NULL, 0, &m);
+        status = cluster_metadata(&s->source, nullptr, 0, &m);
     if (status != STATUS_DONE)
         return say(status, "that was the source. --source-config names a file with its settings");
     if (!slice_equal(m.cluster_id, s->mirror.cluster_id))
@@ -173,10 +173,10 @@ void sides_close(struct sides *s)
 void connections_close(struct cluster *c)
 {
     channel_close(c->first);
-    c->first = NULL;
+    c->first = nullptr;
     FOR_EACH (node, c->nodes.items, c->nodes.count) {
         channel_close(node->channel);
-        node->channel = NULL;
+        node->channel = nullptr;
     }
 }
 
@@ -232,7 +232,7 @@ bool lead_ask(struct lead *l, int16_t api_key, int16_t version_max, const void *
               struct arena *arena, void *out)
 {
     struct cluster_node *node = cluster_node(l->cluster, l->leader);
-    if (node == NULL || !cluster_stream(l->cluster, node))
+    if (node == nullptr || !cluster_stream(l->cluster, node))
         return false;
     int16_t version = channel_version(node->stream, api_key, version_max);
     if (version >= 0 &&

@@ -87,7 +87,7 @@ static int two_writers_tell(struct cluster *c)
 {
     struct cluster_status_request in = {.restart_of = -1, .brief = true};
     struct cluster_status_response out = {0};
-    int status = cluster_ask(c, NULL, API_CLUSTER_STATUS, 0, &in, &out);
+    int status = cluster_ask(c, nullptr, API_CLUSTER_STATUS, 0, &in, &out);
     FOR_EACH (row, out.causes, status == STATUS_DONE ? out.causes_count : 0)
         if (slice_equals_text(row->where, MIRROR_OTHER_SITE))
             return say(STATUS_REFUSED, SLICE_FMT, SLICE_ARG(row->text));
@@ -97,8 +97,8 @@ static int two_writers_tell(struct cluster *c)
 int run_mirror_status(struct cluster *c, const struct args *a)
 {
     struct describe_mirrors_request in = {
-        .mirror = slice_from_text(a->words.count > 0 ? a->words.items[0] : NULL),
-        .partitions = arg(a, "partitions") != NULL};
+        .mirror = slice_from_text(a->words.count > 0 ? a->words.items[0] : nullptr),
+        .partitions = arg(a, "partitions") != nullptr};
     struct describe_mirrors_response out = {0};
     int status = mirrors_describe(c, &in, &out);
     if (out.error_code == ERR_RESOURCE_NOT_FOUND)
@@ -120,15 +120,15 @@ int run_mirror_status(struct cluster *c, const struct args *a)
 
 static struct mirror_finding lag_tell(struct cluster *c, const struct describe_mirrors_mirror *m)
 {
-    const struct describe_mirrors_topic *worst = NULL;
+    const struct describe_mirrors_topic *worst = nullptr;
     const char *rate = "";
     FOR_EACH (t, m->topics, m->topics_count)
-        if (t->lag_ms >= 0 && (worst == NULL || t->lag_ms > worst->lag_ms))
+        if (t->lag_ms >= 0 && (worst == nullptr || t->lag_ms > worst->lag_ms))
             worst = t;
     FOR_EACH (it, m->settings, m->settings_count)
         rate = slice_equals_text(it->name, "bytes.per.second") ? " The mirror has a rate limit."
                                                                : rate;
-    if (worst == NULL)
+    if (worst == nullptr)
         return (struct mirror_finding){false, SLICE("No topic follows the source.")};
     if (worst->lag_ms < 1000)
         return (struct mirror_finding){false,
@@ -154,7 +154,7 @@ int run_why_mirror(struct cluster *c, const struct args *a)
     question.resource = SLICE("mirror");
     question.subject = in.mirror;
     question.limit = EVENTS_SHOWN;
-    if (c->json || cluster_ask(c, NULL, API_LIST_EVENTS, 0, &question, &events) != STATUS_DONE)
+    if (c->json || cluster_ask(c, nullptr, API_LIST_EVENTS, 0, &question, &events) != STATUS_DONE)
         return status;
     for (int32_t i = events.events_count; i-- > 0;)
         events_print("   ", &events.events[i]);

@@ -93,15 +93,15 @@ static int snapshot_read(struct reading *u, const char *folder, const struct fol
 {
     char path[PATH_MAX] = "";
     DIR *dir = opendir(folder);
-    for (const struct dirent *entry; dir != NULL && (entry = readdir(dir)) != NULL;) {
+    for (const struct dirent *entry; dir != nullptr && (entry = readdir(dir)) != nullptr;) {
         const char *name = entry->d_name, *dot = strchr(name, '.');
-        if (strspn(name, "0123456789") != NAME_DIGITS || dot == NULL ||
-            strcmp(dot, ".checkpoint") != 0 || strtoll(name, NULL, 10) <= u->next)
+        if (strspn(name, "0123456789") != NAME_DIGITS || dot == nullptr ||
+            strcmp(dot, ".checkpoint") != 0 || strtoll(name, nullptr, 10) <= u->next)
             continue;
-        u->next = strtoll(name, NULL, 10);
+        u->next = strtoll(name, nullptr, 10);
         snprintf(path, sizeof(path), "%s/%s", folder, name);
     }
-    if (dir != NULL)
+    if (dir != nullptr)
         closedir(dir);
     u->in_snapshot = true;
     int status = path[0] != '\0' ? folder_read_file(path, v) : STATUS_DONE;
@@ -146,11 +146,11 @@ int run_mirror_users(struct cluster *c, const struct args *a)
 {
     struct reading u = {.arena = &c->arena};
     struct alter_mirror_request in = {
-        .action = arg(a, "from-source") != NULL ? SLICE("source-users") : SLICE("users"),
+        .action = arg(a, "from-source") != nullptr ? SLICE("source-users") : SLICE("users"),
         .mirror = slice_from_text(a->words.items[0]),
-        .force = arg(a, "replace") != NULL};
+        .force = arg(a, "replace") != nullptr};
     struct alter_mirror_response out;
-    int status = arg(a, "from") != NULL ? log_read(&u, arg(a, "from")) : STATUS_DONE;
+    int status = arg(a, "from") != nullptr ? log_read(&u, arg(a, "from")) : STATUS_DONE;
     newest_keep(&u, &in);
     vec_deinit(&u.changes);
     buffer_deinit(&u.scratch);

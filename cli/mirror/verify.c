@@ -27,16 +27,16 @@ static int earlier_read(struct verifying *v, const char *path)
     struct buffer file;
     const char *error = text_file_read(path, &file);
     struct slice rest = buffer_slice(&file), text;
-    for (int number = 1; error == NULL && text_next_line(&rest, &text); number++) {
+    for (int number = 1; error == nullptr && text_next_line(&rest, &text); number++) {
         const struct json *line = json_read(arena, text);
-        const struct json *topic = line != NULL ? json_get(line, "topic") : NULL;
-        const struct json *partition = topic != NULL ? json_get(line, "partition") : NULL;
-        const struct json *to = partition != NULL ? json_get(line, "equal_to") : NULL;
-        if (line == NULL && !slice_is_blank(text))
+        const struct json *topic = line != nullptr ? json_get(line, "topic") : nullptr;
+        const struct json *partition = topic != nullptr ? json_get(line, "partition") : nullptr;
+        const struct json *to = partition != nullptr ? json_get(line, "equal_to") : nullptr;
+        if (line == nullptr && !slice_is_blank(text))
             error = text_problem_at(number, "it is not the output of mirror verify --json");
-        else if (to != NULL && to->kind == JSON_NUMBER && to->text.data[0] != '-')
+        else if (to != nullptr && to->kind == JSON_NUMBER && to->text.data[0] != '-')
             map_put(&v->earlier, earlier_key(arena, topic->text, partition->text),
-                    (void *)(uintptr_t)(strtoll((const char *)to->text.data, NULL, 10) + 1ULL));
+                    (void *)(uintptr_t)(strtoll((const char *)to->text.data, nullptr, 10) + 1ULL));
     }
     buffer_deinit(&file);
     return say_unread(path, error);
@@ -48,18 +48,18 @@ static void report(struct verifying *v, const struct comparing *w)
     int64_t equal_to = w->compacted ? MIN(w->at_source.stable, w->at_here.stable)
                                     : MIN(w->at_source.end, w->at_here.end);
     v->partitions++;
-    v->different += w->difference != NULL;
+    v->different += w->difference != nullptr;
     v->bytes += w->bytes;
     if (v->sides.here->json) {
         json_open(&b, '{');
         json_key_text(&b, "topic", w->here.topic);
         json_key_number(&b, "partition", w->here.partition);
-        json_key_number(&b, "equal_to", w->difference != NULL ? w->offset : equal_to);
+        json_key_number(&b, "equal_to", w->difference != nullptr ? w->offset : equal_to);
         json_key_text(&b, "difference", slice_from_text(w->difference));
         if (w->expired_to > 0)
             json_key_number(&b, "expired_to", w->expired_to);
         json_end(&b);
-    } else if (w->difference != NULL) {
+    } else if (w->difference != nullptr) {
         printf("! Topic " SLICE_FMT ", partition %d, offset %lld: %s.\n", SLICE_ARG(w->here.topic),
                w->here.partition, (long long)w->offset, w->difference);
     } else if (w->expired_to > 0) {
@@ -123,11 +123,11 @@ static int partition_verify(struct verifying *v, const struct describe_mirrors_t
                                                  : 0;
     int status = compare_partition(&w);
     int64_t copied = promoted ? w.mirror_end : i < r->before_count ? r->before[i].end : 0;
-    if (w.difference == NULL && copied > w.at_source.end) {
+    if (w.difference == nullptr && copied > w.at_source.end) {
         w.difference = "the source ends here, and this cluster has copied more";
         w.offset = w.at_source.end;
     }
-    if (w.difference == NULL && !w.at_source.moved && !w.at_here.moved &&
+    if (w.difference == nullptr && !w.at_source.moved && !w.at_here.moved &&
         w.at_source.end == w.at_here.end && w.at_source.stable != w.at_here.stable) {
         w.difference = "a transaction is open on one side only";
         w.offset = MIN(w.at_source.stable, w.at_here.stable);
@@ -203,7 +203,7 @@ int run_mirror_verify(struct cluster *c, const struct args *a)
     if (accepts_check(a) != STATUS_DONE)
         return STATUS_USAGE;
     int status = sides_open(&v.sides, c, a);
-    if (status == STATUS_DONE && arg(a, "after") != NULL)
+    if (status == STATUS_DONE && arg(a, "after") != nullptr)
         status = earlier_read(&v, arg(a, "after"));
     for (size_t i = 0; i < v.sides.count && status == STATUS_DONE; i++)
         status = topic_verify(&v, v.sides.topics[i]);

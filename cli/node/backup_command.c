@@ -33,7 +33,7 @@ static int node_ask(const struct config *c, const struct copy_metadata_request *
 {
     const struct listener_address *at =
         c->controller.port != 0 ? &c->controller : node_channel_listener(c);
-    struct channel *channel = NULL;
+    struct channel *channel = nullptr;
     struct buffer why = {0};
     int err = node_channel_open(c, at, CONNECT_MS, &channel, &why) == 0 ? 0 : -ENOTCONN;
     if (err == 0 && channel_version(channel, API_COPY_METADATA, 0) < 0)
@@ -67,7 +67,7 @@ static int refuse_store_options(const struct args *a, const char *dir)
     static const char *const LOSSES[] = {"incomplete", "newer-records", "lost-store",
                                          "unchecked-store"};
     FOR_EACH (name, NAMES, ARRAY_COUNT(NAMES))
-        if (arg(a, *name) != NULL)
+        if (arg(a, *name) != nullptr)
             return say(STATUS_USAGE,
                        "--%s needs what `millrace backup create` wrote, and %s does not have that",
                        *name, dir);
@@ -101,7 +101,7 @@ int run_tier_verify(struct cluster *c, const struct args *a)
     prepare();
     int rc = node_file_read(&config, a);
     if (rc == 0)
-        rc = tier_verify_run(&config, arg(a, "read") != NULL);
+        rc = tier_verify_run(&config, arg(a, "read") != nullptr);
     config_deinit(&config);
     return rc == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }
@@ -138,26 +138,26 @@ static int restore_from_store(const struct config *c, struct restore_options *o,
     struct config store;
     const char *id = config_text(c, CONFIG_CLUSTER_ID);
     int rc = restore_choice_read(&o->choice, a);
-    if (id != NULL && *id != '\0' && strcmp(id, o->choice.cluster_id ?: id) != 0)
+    if (id != nullptr && *id != '\0' && strcmp(id, o->choice.cluster_id ?: id) != 0)
         rc = say(STATUS_USAGE, "--cluster is not the cluster.id in the node's file, %s", id);
-    if (id != NULL && *id != '\0')
+    if (id != nullptr && *id != '\0')
         o->choice.cluster_id = id;
     if (rc == 0)
         rc = ids_read(&o->nodes, a, "nodes") ?: ids_read(&o->brokers, a, "brokers");
-    if (rc == 0 && o->nodes.list.count > 1 && arg(a, "at") != NULL && arg(a, "at")[0] == '-')
+    if (rc == 0 && o->nodes.list.count > 1 && arg(a, "at") != nullptr && arg(a, "at")[0] == '-')
         rc = say(STATUS_USAGE,
                  "--at %s would be another time on each of --nodes. Name one from `millrace backup "
                  "list`",
                  arg(a, "at"));
-    if (rc == 0 && arg(a, "store-config") != NULL) {
+    if (rc == 0 && arg(a, "store-config") != nullptr) {
         rc = store_config_read(&store, a);
         o->store = &store;
     }
     if (rc == 0)
         rc = from_store_run(c, o);
-    if (o->store != NULL)
+    if (o->store != nullptr)
         config_deinit(&store);
-    o->store = NULL;
+    o->store = nullptr;
     vec_deinit(&o->nodes.list);
     vec_deinit(&o->brokers.list);
     return rc;
@@ -169,7 +169,7 @@ int run_restore(struct cluster *c, const struct args *a)
                                       .answers = knock_is_answered,
                                       .takes_store = restore_accepts(a, "running-cluster"),
                                       .dir = a->words.items[1],
-                                      .dry_run = arg(a, "dry-run") != NULL,
+                                      .dry_run = arg(a, "dry-run") != nullptr,
                                       .accepts_loss = restore_accepts(a, "newer-records"),
                                       .store_is_lost = restore_accepts(a, "lost-store"),
                                       .trusts_store = restore_accepts(a, "unchecked-store"),
@@ -178,7 +178,7 @@ int run_restore(struct cluster *c, const struct args *a)
                                       .uncut = restore_accepts(a, "open-transactions"),
                                       .uncut_compacted =
                                           restore_accepts(a, "compacted-transactions"),
-                                      .read_only = arg(a, "read-only") != NULL,
+                                      .read_only = arg(a, "read-only") != nullptr,
                                       .skip_damaged = restore_accepts(a, "damaged")};
     struct config config;
     const char *other;
@@ -187,7 +187,7 @@ int run_restore(struct cluster *c, const struct args *a)
         return say(STATUS_USAGE, "use either --read-only or --accept running-cluster");
     if (restore_accepts_check(a) != STATUS_DONE)
         return STATUS_USAGE;
-    for (size_t at = 0; (other = arg_next(a, "with", &at)) != NULL;)
+    for (size_t at = 0; (other = arg_next(a, "with", &at)) != nullptr;)
         vec_push(&restore.with, other);
     prepare();
     int rc = node_file_read(&config, a);

@@ -72,13 +72,13 @@ static int offsets_read(struct creating *k, int64_t timestamp, int64_t wait_ms, 
     struct metadata_response m, after;
     struct place *places;
     struct map ids = {0};
-    int status = cluster_metadata(k->c, NULL, -1, &m);
+    int status = cluster_metadata(k->c, nullptr, -1, &m);
     if (status != STATUS_DONE)
         return status;
     size_t count = places_of(k->c, &m, &places);
     places_ask_for(places, count, timestamp);
     if ((count > 0 && (status = offsets_ask(k->c, places, count, 0, wait_ms)) != STATUS_DONE) ||
-        (status = cluster_metadata(k->c, NULL, -1, &after)) != STATUS_DONE)
+        (status = cluster_metadata(k->c, nullptr, -1, &after)) != STATUS_DONE)
         return status;
     FOR_EACH (topic, after.topics, after.topics_count)
         map_put(&ids, MAP_KEY(topic->topic_id), topic);
@@ -87,7 +87,7 @@ static int offsets_read(struct creating *k, int64_t timestamp, int64_t wait_ms, 
     FOR_EACH (topic, m.topics, m.topics_count)
         for (int32_t i = 0; i < topic->partitions_count; i++, places++) {
             struct piece_key key = {topic->topic_id, places->partition};
-            if (map_find(&ids, MAP_KEY(topic->topic_id)) != NULL)
+            if (map_find(&ids, MAP_KEY(topic->topic_id)) != nullptr)
                 map_put(out, MAP_KEY(key), places);
         }
     map_deinit(&ids);
@@ -129,14 +129,14 @@ static int metadata_read(struct creating *k)
     bool sealed = false;
     snprintf(path, sizeof(path), "%s.sent", k->path);
     FILE *to = fopen(path, "we");
-    if (to == NULL)
+    if (to == nullptr)
         return say(STATUS_REFUSED, "cannot write %s: %s", path, strerror(errno));
     int status = metadata_download(k, to, &sealed);
     fclose(to);
     if (status != STATUS_DONE)
         return status;
     int64_t rc = sealed ? seal_file(seal_open, stored_secret(&k->saving.stored), path, k->path)
-                        : fs_real.rename(NULL, path, k->path);
+                        : fs_real.rename(nullptr, path, k->path);
     if (rc == -EBADMSG)
         return say(STATUS_DENIED, "the brokers encrypt their metadata. Add --store-config with a "
                                   "file that has their remote.storage.restore.key");
@@ -285,7 +285,7 @@ static bool is_of_queues(const struct point_log *of)
 static const struct place *place_find(const struct map *places, const struct saved_log *log)
 {
     const struct place *place = map_find(places, MAP_KEY(log->key));
-    return place != NULL && place->error_code == ERR_NONE ? place : NULL;
+    return place != nullptr && place->error_code == ERR_NONE ? place : nullptr;
 }
 
 /* The log begins later than it did before the metadata was taken. That does no harm if all groups
@@ -339,8 +339,8 @@ static void log_prepare(struct creating *k, const struct point_log *of)
 {
     struct saved_log *log = saving_log(&k->saving, of);
     const struct place *start = place_find(&k->starts, log), *before = place_find(&k->before, log);
-    log->start_offset = MAX(start != NULL ? start->offset : log->start_offset, of->start_offset);
-    log->end_before = before != NULL ? before->offset : log->end_before;
+    log->start_offset = MAX(start != nullptr ? start->offset : log->start_offset, of->start_offset);
+    log->end_before = before != nullptr ? before->offset : log->end_before;
     log->manifest.lack = LACK_NONE;
     saved_log_start_at(log, log->start_offset);
 }
@@ -355,7 +355,7 @@ static void log_judge(struct creating *k, const struct point_log *of, bool was_c
     struct saved_log *log = saving_log(&k->saving, of);
     if (log->is_given_up)
         lack_note(k, log, LACK_UNREADABLE, 0);
-    else if (!was_copied && map_find(&k->ends, MAP_KEY(log->key)) == NULL)
+    else if (!was_copied && map_find(&k->ends, MAP_KEY(log->key)) == nullptr)
         lack_note(k, log, LACK_HIDDEN, ROUNDS_MAX);
     else if (!was_copied)
         lack_note(k, log, LACK_OFFLINE, ROUNDS_FEW);
@@ -379,7 +379,7 @@ static int logs_copy(struct creating *k)
         for (size_t i = 0; status == STATUS_DONE && i < count; i++) {
             const struct point_log *of = &k->file.logs.items[i];
             const struct place *end = end_find(k, of);
-            if (copied[i] || end == NULL || (pass == 0 && !saving_log(&k->saving, of)->is_hasty))
+            if (copied[i] || end == nullptr || (pass == 0 && !saving_log(&k->saving, of)->is_hasty))
                 continue;
             progress_show((int64_t)done++, (int64_t)count, "%.1f MB copied: %s-%d",
                           (double)k->saving.new_bytes / 1e6, of->topic, of->partition);
@@ -411,7 +411,7 @@ static void purges_hold(struct creating *k, int32_t wait_ms)
     struct copy_metadata_request in = {.position = -1, .purges_wait_ms = wait_ms};
     struct copy_metadata_response out;
     struct metadata_response m;
-    if (!cluster_metadata_again(k->c, NULL, 0, &m))
+    if (!cluster_metadata_again(k->c, nullptr, 0, &m))
         return;
     FOR_EACH (live, m.brokers, m.brokers_count) {
         struct lead broker = {.cluster = k->c, .leader = live->node_id};
@@ -489,7 +489,7 @@ static int finish(struct creating *k)
     }
     if (saving_finish(&k->saving, k->path, &k->file, k->taken_ms) != 0)
         return STATUS_REFUSED;
-    if (catalog_lacks_tell(&k->file, NULL) > 0)
+    if (catalog_lacks_tell(&k->file, nullptr) > 0)
         status = say(k->status ?: STATUS_REFUSED, "the backup was made, but it is incomplete");
     tell(k, status == STATUS_DONE);
     fflush(stdout);
@@ -500,7 +500,7 @@ static int finish(struct creating *k)
 
 int run_backup_create(struct cluster *c, const struct args *a)
 {
-    struct creating k = {.c = c, .is_full = arg(a, "full") != NULL};
+    struct creating k = {.c = c, .is_full = arg(a, "full") != nullptr};
     struct config config;
     struct metadata_response m;
     umask(077);
@@ -512,7 +512,7 @@ int run_backup_create(struct cluster *c, const struct args *a)
     if (status == STATUS_DONE && channel_version(c->first, API_COPY_METADATA, 0) < 0)
         status = say(STATUS_REFUSED, "the broker is not Millrace, or too old. See docs/backup.md");
     if (status == STATUS_DONE)
-        status = cluster_metadata(c, NULL, 0, &m);
+        status = cluster_metadata(c, nullptr, 0, &m);
     if (status == STATUS_DONE && stored_open_url(&k.saving.stored, &config, a->words.items[0]) != 0)
         status = STATUS_USAGE;
     if (status == STATUS_DONE)

@@ -18,7 +18,8 @@ static void entry_json(const struct moment *m, const struct catalog_entry *e, co
     json_key_known(&b, "history", m->is_backup ? e->history : -1);
     json_key_known(&b, "partitions", e->partitions);
     json_key_known(&b, "bytes", e->bytes);
-    json_key_text(&b, "state", slice_from_text(e->is_read ? catalog_state_name(e->state) : NULL));
+    json_key_text(&b, "state",
+                  slice_from_text(e->is_read ? catalog_state_name(e->state) : nullptr));
     json_end(&b);
 }
 
@@ -54,7 +55,7 @@ static void unfinished_tell(const struct moment *m)
 static int cluster_list(struct moment *m, struct table *table)
 {
     struct catalog catalog = {.stored = &m->stored, .all = &m->all, .scratch = m->scratch};
-    bool reads = m->is_backup && (m->scratch[0] != '\0' || scratch_make(NULL, m->scratch) == 0);
+    bool reads = m->is_backup && (m->scratch[0] != '\0' || scratch_make(nullptr, m->scratch) == 0);
     int err = 0;
     catalog_fill(&catalog);
     FOR_EACH (e, catalog.list.items, catalog.list.count) {
@@ -62,7 +63,7 @@ static int cluster_list(struct moment *m, struct table *table)
         time_text(e->point->written_ms, time);
         if (err == 0 && reads)
             err = catalog_read(&catalog, e);
-        if (table == NULL)
+        if (table == nullptr)
             entry_json(m, e, time);
         else
             entry_add(m, e, time, table);
@@ -79,7 +80,7 @@ int run_backup_list(struct cluster *c, const struct args *a)
     struct config config;
     int rc = store_config_read(&config, a) ?: moment_find(&m, &config, a->words.items[0]);
     FOR_EACH (folder, m.clusters.list.items, m.clusters.list.count)
-        rc = rc ?: moment_enter(&m, folder->text) ?: cluster_list(&m, c->json ? NULL : &table);
+        rc = rc ?: moment_enter(&m, folder->text) ?: cluster_list(&m, c->json ? nullptr : &table);
     if (table.cells.count > 0)
         table_print(&table);
     moment_deinit(&m);
@@ -89,8 +90,8 @@ int run_backup_list(struct cluster *c, const struct args *a)
 
 static int pruning_read(struct catalog_pruning *how, const struct args *a)
 {
-    *how = (struct catalog_pruning){.dry_run = arg(a, "dry-run") != NULL, .tells = true};
-    if (arg(a, "keep") == NULL && arg(a, "delete") == NULL)
+    *how = (struct catalog_pruning){.dry_run = arg(a, "dry-run") != nullptr, .tells = true};
+    if (arg(a, "keep") == nullptr && arg(a, "delete") == nullptr)
         return say(STATUS_USAGE, "give --keep COUNT, or --delete TIME");
     return arg_number(a, "keep", 1, INT32_MAX, &how->keep)
                ?: store_time_read(a, "delete", &how->delete_ms);
@@ -108,7 +109,7 @@ int run_backup_prune(struct cluster *c, const struct args *a)
     if (rc == 0 && !m.is_backup)
         rc = say(STATUS_REFUSED, "this is the store of a tier, whose brokers delete what is old");
     if (rc == 0)
-        rc = scratch_make(NULL, m.scratch) ?: catalog_prune(&m.stored, m.scratch, &how);
+        rc = scratch_make(nullptr, m.scratch) ?: catalog_prune(&m.stored, m.scratch, &how);
     moment_deinit(&m);
     config_deinit(&config);
     return rc == 0 ? EXIT_SUCCESS : EXIT_FAILURE;

@@ -11,8 +11,9 @@ void certificate_append(struct buffer *pem, X509 *certificate, EVP_PKEY *key)
 {
     char *text;
     BIO *out = BIO_new(BIO_s_mem());
-    CHECK(out != NULL && PEM_write_bio_X509(out, certificate) == 1);
-    CHECK(key == NULL || PEM_write_bio_PrivateKey(out, key, NULL, NULL, 0, NULL, NULL) == 1);
+    CHECK(out != nullptr && PEM_write_bio_X509(out, certificate) == 1);
+    CHECK(key == nullptr ||
+          PEM_write_bio_PrivateKey(out, key, nullptr, nullptr, 0, nullptr, nullptr) == 1);
     long size = BIO_get_mem_data(out, &text);
     buffer_append(pem, text, (size_t)size);
     BIO_free(out);
@@ -37,10 +38,10 @@ static X509 *unsigned_new(const char *name, EVP_PKEY *key, int days)
     uint64_t serial;
     X509 *x = X509_new();
     rng_system_bytes(&serial, sizeof(serial));
-    CHECK(x != NULL && key != NULL && X509_set_version(x, X509_VERSION_3) == 1);
+    CHECK(x != nullptr && key != nullptr && X509_set_version(x, X509_VERSION_3) == 1);
     CHECK(ASN1_INTEGER_set_uint64(X509_get_serialNumber(x), serial | 1) == 1);
-    CHECK(X509_time_adj_ex(X509_getm_notBefore(x), -1, 0, NULL) != NULL);
-    CHECK(X509_time_adj_ex(X509_getm_notAfter(x), days, 0, NULL) != NULL);
+    CHECK(X509_time_adj_ex(X509_getm_notBefore(x), -1, 0, nullptr) != nullptr);
+    CHECK(X509_time_adj_ex(X509_getm_notAfter(x), days, 0, nullptr) != nullptr);
     X509_NAME *subject = X509_NAME_new();
     CHECK(X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_ASC, (const unsigned char *)name, -1,
                                      -1, 0) == 1);
@@ -52,9 +53,9 @@ static X509 *unsigned_new(const char *name, EVP_PKEY *key, int days)
 static bool extend(X509 *x, X509 *issuer, int nid, const char *value)
 {
     X509V3_CTX context = {0};
-    X509V3_set_ctx(&context, issuer, x, NULL, NULL, 0);
-    X509_EXTENSION *extension = X509V3_EXT_conf_nid(NULL, &context, nid, value);
-    bool added = extension != NULL && X509_add_ext(x, extension, -1) == 1;
+    X509V3_set_ctx(&context, issuer, x, nullptr, nullptr, 0);
+    X509_EXTENSION *extension = X509V3_EXT_conf_nid(nullptr, &context, nid, value);
+    bool added = extension != nullptr && X509_add_ext(x, extension, -1) == 1;
     X509_EXTENSION_free(extension);
     return added;
 }

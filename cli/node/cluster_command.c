@@ -27,10 +27,10 @@ static int listener_connect(struct operating *o, const struct listener_address *
     if (rc == -ENOKEY)
         return STATUS_DENIED;
     /* A second sentence has advice on a client's options. */
-    const uint8_t *end = rc < 0 ? memmem(why.data, why.size, ". ", 2) : NULL;
+    const uint8_t *end = rc < 0 ? memmem(why.data, why.size, ". ", 2) : nullptr;
     if (rc < 0)
         say(STATUS_UNREACHED, "cannot reach a node at %s:%d: %.*s", host, a->port,
-            (int)(end != NULL ? (size_t)(end - why.data) : why.size), (const char *)why.data);
+            (int)(end != nullptr ? (size_t)(end - why.data) : why.size), (const char *)why.data);
     buffer_deinit(&why);
     return rc < 0 ? STATUS_UNREACHED : STATUS_DONE;
 }
@@ -71,13 +71,13 @@ static int on_restart_check(struct operating *o, const struct args *a)
     int status = a->words.count > 1
                      ? word_number(a->words.items[1], INT32_MAX - 1, "node id", &node_id)
                      : STATUS_DONE;
-    return status == STATUS_DONE ? operate_restart_check(o, node_id, arg(a, "wait") != NULL)
+    return status == STATUS_DONE ? operate_restart_check(o, node_id, arg(a, "wait") != nullptr)
                                  : status;
 }
 
 static int on_drain(struct operating *o, const struct args *a)
 {
-    return operate_drain(o, a->words.items[1], arg(a, "cancel") != NULL);
+    return operate_drain(o, a->words.items[1], arg(a, "cancel") != nullptr);
 }
 
 static int on_voters(struct operating *o, const struct args *a)
@@ -134,7 +134,7 @@ static int on_restore(struct operating *o, const struct args *a)
     n->config = *(const struct config *)o->arg;
     int rc = folder_owner_enter(&n->config);
     if (rc == 0)
-        rc = node_restore(n, a->words.count > 1 ? a->words.items[1] : NULL);
+        rc = node_restore(n, a->words.count > 1 ? a->words.items[1] : nullptr);
     folder_owner_leave();
     free(n);
     if (rc == 0)

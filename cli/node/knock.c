@@ -34,12 +34,12 @@ static bool is_other_cluster(struct channel *c, const char *cluster_id)
 static const char *no_setting(const void *settings, const char *key)
 {
     (void)settings, (void)key;
-    return NULL;
+    return nullptr;
 }
 
 bool knock_is_answered(const struct point_listener *at, const char *cluster_id)
 {
-    struct channel *c = NULL;
+    struct channel *c = nullptr;
     struct buffer why = {0};
     bool answered = false;
     struct login_rules rules = {
@@ -47,7 +47,7 @@ bool knock_is_answered(const struct point_listener *at, const char *cluster_id)
     signal(SIGPIPE, SIG_IGN);
     if (at->security_protocol == SECURITY_SSL || at->security_protocol == SECURITY_SASL_SSL)
         CHECK(tls_new_for_client((struct tls_client){.find = no_setting}, &rules.tls, &why) ==
-              NULL);
+              nullptr);
     if (channel_open(&rules, at->host, at->port, &c, &why) == 0)
         answered = !is_other_cluster(c, cluster_id);
     channel_close(c);

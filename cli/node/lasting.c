@@ -17,9 +17,9 @@ static bool resolve(const char *folder, char real[PATH_MAX])
 {
     char path[PATH_MAX];
     snprintf(path, sizeof(path), "%s%s", folder[0] == '/' ? "/" : "./", folder);
-    while (realpath(path, real) == NULL) {
+    while (realpath(path, real) == nullptr) {
         char *slash = strrchr(path, '/');
-        if (slash == NULL)
+        if (slash == nullptr)
             return false;
         slash[slash == path] = '\0';
     }
@@ -29,10 +29,10 @@ static bool resolve(const char *folder, char real[PATH_MAX])
 static bool mount_find(const char *real, char found[PATH_MAX])
 {
     FILE *mounts = setmntent("/proc/self/mounts", "re");
-    if (mounts == NULL)
+    if (mounts == nullptr)
         return false;
     snprintf(found, PATH_MAX, "/");
-    for (const struct mntent *m; (m = getmntent(mounts)) != NULL;) {
+    for (const struct mntent *m; (m = getmntent(mounts)) != nullptr;) {
         size_t size = strlen(m->mnt_dir);
         if (size > strlen(found) && strncmp(real, m->mnt_dir, size) == 0 &&
             (real[size] == '/' || real[size] == '\0'))
@@ -47,7 +47,7 @@ int lasting_check(const char *url)
     const char *temporary = getenv("MILLRACE_TEMPORARY_MOUNTS");
     const char *folder = strncmp(url, "file://", 7) == 0 ? url + 7 : url;
     char real[PATH_MAX], mount[PATH_MAX];
-    if (temporary == NULL || strstr(folder, "://") != NULL)
+    if (temporary == nullptr || strstr(folder, "://") != nullptr)
         return STATUS_DONE;
     if (!resolve(folder, real) || !mount_find(real, mount))
         return say(STATUS_REFUSED, "cannot find the mount of %s: %s", folder, strerror(errno));

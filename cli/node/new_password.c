@@ -32,7 +32,7 @@ static bool read_line(char line[PASSWORD_MAX])
     size_t mark = size >= 3 && memcmp(bytes, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
     struct slice text = slice_of(bytes + mark, size - mark);
     if (wide)
-        text = text_decode(text, &decoded) == NULL ? buffer_slice(&decoded) : SLICE("");
+        text = text_decode(text, &decoded) == nullptr ? buffer_slice(&decoded) : SLICE("");
     snprintf(line, PASSWORD_MAX, SLICE_FMT, SLICE_ARG(text));
     line[strcspn(line, "\r\n")] = '\0';
     OPENSSL_cleanse(bytes, size);
@@ -59,7 +59,7 @@ static bool read_hidden(const char *prompt, char line[PASSWORD_MAX])
     bool whole = read_line(line);
     tcsetattr(STDIN_FILENO, TCSAFLUSH, &before);
     fputc('\n', stderr);
-    sigprocmask(SIG_SETMASK, &others, NULL);
+    sigprocmask(SIG_SETMASK, &others, nullptr);
     return whole;
 }
 

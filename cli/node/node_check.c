@@ -20,8 +20,8 @@ static int quorum_is_named(const struct config *c)
 {
     char dir[PATH_MAX - 8], log[PATH_MAX];
     int rc = config_quorum_dir(c, dir, sizeof(dir));
-    if (rc < 0 || config_text(c, CONFIG_QUORUM_VOTERS) != NULL ||
-        config_text(c, CONFIG_QUORUM_BOOTSTRAP) != NULL)
+    if (rc < 0 || config_text(c, CONFIG_QUORUM_VOTERS) != nullptr ||
+        config_text(c, CONFIG_QUORUM_BOOTSTRAP) != nullptr)
         return rc;
     snprintf(log, sizeof(log), "%s/raft", dir);
     if (access(log, F_OK) == 0 || errno != ENOENT)
@@ -45,8 +45,9 @@ static int first_users_check(const struct config *c)
     int32_t count;
     struct arena arena;
     arena_init(&arena, 0);
-    const char *right = slice_is_null(text) ? NULL : first_users_read(text, &arena, &users, &count);
-    int rc = right != NULL ? config_refuse(c, CONFIG_CREATE_USERS, right) : 0;
+    const char *right =
+        slice_is_null(text) ? nullptr : first_users_read(text, &arena, &users, &count);
+    int rc = right != nullptr ? config_refuse(c, CONFIG_CREATE_USERS, right) : 0;
     arena_deinit(&arena);
     return rc;
 }
@@ -54,7 +55,7 @@ static int first_users_check(const struct config *c)
 /* `listener` is NULL for the connections to other brokers. */
 static int tls_check(const struct config *c, const struct listener_address *listener)
 {
-    struct tls *tls = NULL;
+    struct tls *tls = nullptr;
     int rc = tls_new(c, listener, &tls);
     tls_context_free(tls);
     return rc;
@@ -65,13 +66,13 @@ static int between_nodes_check(const struct config *c)
     bool optional = config_number(c, CONFIG_QUORUM_PLAINTEXT) != 0;
     int rc = 0, protocol = config_inter_broker(c)->security_protocol;
     for (int connects = 0; connects <= 1 && rc == 0; connects++) {
-        struct tls *tls = NULL;
+        struct tls *tls = nullptr;
         if (c->controller.security_protocol == SECURITY_SSL)
             rc = tls_new_for_nodes(c, connects, optional, &tls);
         tls_context_free(tls);
     }
     bool secure = protocol == SECURITY_SSL || protocol == SECURITY_SASL_SSL;
-    return rc == 0 && secure ? tls_check(c, NULL) : rc;
+    return rc == 0 && secure ? tls_check(c, nullptr) : rc;
 }
 
 static int https_check(const struct config *c, const struct listener_address *port)

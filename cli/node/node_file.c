@@ -10,7 +10,7 @@ int node_file_gather(struct config *c, const struct args *a)
     int rc = a->words.count > 0 ? config_read_file(c, a->words.items[0]) : 0;
     if (rc == 0)
         rc = config_read_environment(c, environ);
-    while (rc == 0 && (pair = arg_next(a, "set", &at)) != NULL)
+    while (rc == 0 && (pair = arg_next(a, "set", &at)) != nullptr)
         rc = config_set(c, pair);
     return rc;
 }

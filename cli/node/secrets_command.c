@@ -60,7 +60,7 @@ static int PRINTF(1, 2) refuse(const char *format, ...)
 static bool entry_read(struct secrets *s, char *entry)
 {
     char *at = strchr(entry, '@'), *end;
-    if (at != NULL) {
+    if (at != nullptr) {
         long long id = strtoll(entry, &end, 10);
         if (!isdigit((unsigned char)entry[0]) || end != at || id > INT32_MAX)
             return false;
@@ -74,10 +74,10 @@ static bool entry_read(struct secrets *s, char *entry)
     }
     struct address a;
     char *colon = strchr(entry, ':');
-    if (colon != NULL && colon[1] == '\0')
+    if (colon != nullptr && colon[1] == '\0')
         *colon = '\0';
     return s->nodes.count > 0 &&
-           address_parse(slice_from_text(at != NULL ? at + 1 : entry), 0, &a) &&
+           address_parse(slice_from_text(at != nullptr ? at + 1 : entry), 0, &a) &&
            certificate_add_host(&s->nodes.items[s->nodes.count - 1].hosts, a.host);
 }
 
@@ -143,13 +143,13 @@ static int authority_open(struct secrets *s)
     char path[FS_PATH_MAX];
     if (is_missing(s->folder, "authority.key") && authority_make(s) < 0)
         return -EINVAL;
-    const char *error =
-        tls_pack_from_file(&s->authority, path_of(s->folder, "authority.key", path), NULL, NULL);
-    if (error == NULL && (s->authority.key == NULL || s->authority.count == 0))
+    const char *error = tls_pack_from_file(&s->authority, path_of(s->folder, "authority.key", path),
+                                           nullptr, nullptr);
+    if (error == nullptr && (s->authority.key == nullptr || s->authority.count == 0))
         error = "it needs the authority's certificate and its key";
-    if (error != NULL)
+    if (error != nullptr)
         return refuse("cannot use %s: %s", path, error);
-    certificate_append(&s->trusted, s->authority.certificates[0], NULL);
+    certificate_append(&s->trusted, s->authority.certificates[0], nullptr);
     return file_write(s->folder, "authority.pem", &s->trusted);
 }
 
@@ -252,7 +252,7 @@ static int node_write(const struct secrets *s, const struct named_node *node)
 
 static int run(struct secrets *s, int count, char **words)
 {
-    if (count < 2 || (isdigit((unsigned char)words[0][0]) && strchr(words[0], '@') != NULL))
+    if (count < 2 || (isdigit((unsigned char)words[0][0]) && strchr(words[0], '@') != nullptr))
         return refuse("a folder and the nodes are needed: millrace secrets FOLDER 1@host1 2@host2");
     s->folder = words[0];
     if (strlen(s->folder) > FS_PATH_MAX - 64)

@@ -51,7 +51,7 @@ static void defaults_fit(struct config *c)
     if (m.processors < sysconf(_SC_NPROCESSORS_ONLN) || m.memory_bytes < MACHINE_ENOUGH_BYTES)
         LOG_INFO("the defaults follow the limits of this process",
                  "processors=%d network_threads=%d request_bytes=%lld client_memory_bytes=%lld",
-                 m.processors, node_network_threads(c, NULL),
+                 m.processors, node_network_threads(c, nullptr),
                  (long long)config_number(c, CONFIG_REQUEST_BYTES_MAX),
                  (long long)config_number(c, CONFIG_CLIENT_MEMORY));
 }
@@ -64,7 +64,7 @@ static void signals_collect(sigset_t *signals)
     sigemptyset(signals);
     sigaddset(signals, SIGTERM);
     sigaddset(signals, SIGINT);
-    if (sigaction(SIGHUP, NULL, &hangup) == 0 && hangup.sa_handler != SIG_IGN)
+    if (sigaction(SIGHUP, nullptr, &hangup) == 0 && hangup.sa_handler != SIG_IGN)
         sigaddset(signals, SIGHUP);
 }
 
@@ -72,7 +72,7 @@ static void signals_collect(sigset_t *signals)
 static void tell_serving(const char *announce)
 {
     service_tell("READY=1\nSTATUS=serving");
-    if (announce != NULL) {
+    if (announce != nullptr) {
         puts(announce);
         fflush(stdout);
     }
@@ -83,7 +83,7 @@ static void await_stop(struct node *n, const sigset_t *signals)
     int64_t ms = service_watch_interval_ms();
     const struct timespec interval = {.tv_sec = ms / 1000, .tv_nsec = ms % 1000 * 1000000};
     /* The wait also ends when the process was paused (SIGSTOP) and goes on. */
-    while (sigtimedwait(signals, NULL, ms > 0 ? &interval : NULL) < 0)
+    while (sigtimedwait(signals, nullptr, ms > 0 ? &interval : nullptr) < 0)
         service_watch(&n->watch, &n->net, clock_monotonic_ms());
 }
 
@@ -94,7 +94,7 @@ static int run(struct node *n, const char *announce)
     signals_collect(&signals);
     /* These signals are blocked in all threads, and this thread waits for them. SIGPIPE is ignored,
      * because a closed connection must not end the process. */
-    pthread_sigmask(SIG_BLOCK, &signals, NULL);
+    pthread_sigmask(SIG_BLOCK, &signals, nullptr);
     signal(SIGPIPE, SIG_IGN);
     descriptors_raise();
     log_format_set(&n->config);
@@ -109,7 +109,7 @@ static int run(struct node *n, const char *announce)
     if (node_start(n) < 0)
         _exit(EXIT_FAILURE); /* exit() would destroy libuv's locks under the quorum's thread */
     /* A signal during the start ends it early. */
-    if (sigtimedwait(&signals, NULL, &now) < 0) {
+    if (sigtimedwait(&signals, nullptr, &now) < 0) {
         tell_serving(announce);
         await_stop(n, &signals);
     }
@@ -126,7 +126,7 @@ static int dev_defaults(struct config *c, const struct args *a)
     for (size_t i = 0; i < ARRAY_COUNT(SETTINGS); i++)
         if (config_set(c, SETTINGS[i]) < 0)
             return -EINVAL;
-    if (arg(a, "registry") == NULL)
+    if (arg(a, "registry") == nullptr)
         return 0;
     return config_set(c, "schema.registry.listener=http://127.0.0.1:8081");
 }
@@ -184,19 +184,19 @@ static int config_print(const struct config *c)
 
 static bool is_remote(const char *keys)
 {
-    return keys != NULL && token_source_is_remote(keys);
+    return keys != nullptr && token_source_is_remote(keys);
 }
 
 /* The tarball does not bring libcurl. An operator should learn that before a node is stopped. */
 static void libcurl_check(const struct config *c)
 {
     char error[HTTPS_ERROR_MAX];
-    bool needed =
-        is_remote(config_text(c, CONFIG_TOKEN_KEYS)) || config_text(c, CONFIG_OIDC_CLIENT) != NULL;
+    bool needed = is_remote(config_text(c, CONFIG_TOKEN_KEYS)) ||
+                  config_text(c, CONFIG_OIDC_CLIENT) != nullptr;
     FOR_EACH (o, c->overrides.items, c->overrides.count)
         needed = needed || (o->key == CONFIG_TOKEN_KEYS && is_remote(o->text));
-    struct https *https = needed ? https_new(&(struct https_settings){0}, error) : NULL;
-    if (needed && https == NULL)
+    struct https *https = needed ? https_new(&(struct https_settings){0}, error) : nullptr;
+    if (needed && https == nullptr)
         LOG_WARN("a listener with OAUTHBEARER cannot start on this machine",
                  "reason=\"%s\" right=\"%s\"", error, WEB_INSTALL);
     https_free(https);

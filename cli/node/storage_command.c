@@ -17,9 +17,9 @@
 #define EXIT_USAGE 2
 
 static const char LETTERS[] = "c:S:gt:r:f:sNI:";
-static const struct option OPTIONS[] = {{"config", required_argument, NULL, 'c'},
-                                        {"add-scram", required_argument, NULL, 'S'},
-                                        {"ignore-formatted", no_argument, NULL, 'g'},
+static const struct option OPTIONS[] = {{"config", required_argument, nullptr, 'c'},
+                                        {"add-scram", required_argument, nullptr, 'S'},
+                                        {"ignore-formatted", no_argument, nullptr, 'g'},
                                         {0}};
 
 struct format {
@@ -64,9 +64,9 @@ static int add_users(const struct format *f, struct arena *arena)
     struct image_user *users;
     int32_t count;
     const char *right = first_users_read(buffer_slice(&f->users), arena, &users, &count);
-    if (right != NULL)
+    if (right != nullptr)
         return refuse(EXIT_USAGE, "--add-scram needs ", right);
-    if (f->file == NULL)
+    if (f->file == nullptr)
         return refuse(EXIT_USAGE, "--add-scram needs ", "--config with the node's file");
     if (folder_enter(f->file, quorum) != 0)
         return EXIT_FAILURE;
@@ -89,7 +89,7 @@ static int run_format(int argc, char **argv)
     struct arena arena;
     int option, status = EXIT_SUCCESS;
     opterr = 0;
-    while ((option = getopt_long(argc, argv, LETTERS, OPTIONS, NULL)) != -1) {
+    while ((option = getopt_long(argc, argv, LETTERS, OPTIONS, nullptr)) != -1) {
         if (option == 'c')
             f.file = optarg;
         else if (option == 'g')

@@ -16,7 +16,7 @@ int store_config_read(struct config *c, const struct args *a)
     const char *path = arg(a, "store-config");
     log_set_level(LOG_LEVEL_ERROR);
     config_init(c);
-    bool read = (path == NULL || config_read_file(c, path) == 0) &&
+    bool read = (path == nullptr || config_read_file(c, path) == 0) &&
                 config_read_environment(c, environ) == 0 && config_apply(c) == 0;
     return read ? STATUS_DONE : STATUS_USAGE;
 }
@@ -26,7 +26,7 @@ int store_time_read(const struct args *a, const char *option, int64_t *ms)
     const char *at = arg(a, option);
     char text[80];
     struct range range = {0};
-    if (at == NULL)
+    if (at == nullptr)
         return STATUS_DONE;
     snprintf(text, sizeof(text), "@%s", at);
     if (strcmp(at, "now") == 0)
@@ -43,21 +43,21 @@ static const struct loss {
     const char *name, *older_option;
     bool of_topic; /* `millrace topic restore` has it, too */
 } LOSSES[] = {
-    {"damaged", "skip-damaged", true},        {"incomplete", NULL, true},
+    {"damaged", "skip-damaged", true},        {"incomplete", nullptr, true},
     {"open-transactions", "uncut", true},     {"newer-records", "accept-loss", false},
-    {"lost-store", "store-lost", false},      {"unchecked-store", NULL, false},
+    {"lost-store", "store-lost", false},      {"unchecked-store", nullptr, false},
     {"running-cluster", "take-store", false}, {"compacted-transactions", "uncut-compacted", false}};
 
 bool restore_accepts(const struct args *a, const char *name)
 {
     const char *list;
-    for (size_t at = 0; (list = arg_next(a, "accept", &at)) != NULL;)
+    for (size_t at = 0; (list = arg_next(a, "accept", &at)) != nullptr;)
         for (struct slice rest = slice_from_text(list), word; names_next(&rest, &word);)
             if (slice_equals_text(word, name))
                 return true;
     FOR_EACH (loss, LOSSES, ARRAY_COUNT(LOSSES))
-        if (strcmp(loss->name, name) == 0 && loss->older_option != NULL)
-            return arg(a, loss->older_option) != NULL;
+        if (strcmp(loss->name, name) == 0 && loss->older_option != nullptr)
+            return arg(a, loss->older_option) != nullptr;
     return false;
 }
 
@@ -82,7 +82,7 @@ int restore_accepts_check(const struct args *a)
 {
     const char *list;
     int status = STATUS_DONE;
-    for (size_t at = 0; (list = arg_next(a, "accept", &at)) != NULL;)
+    for (size_t at = 0; (list = arg_next(a, "accept", &at)) != nullptr;)
         for (struct slice rest = slice_from_text(list), word; names_next(&rest, &word);)
             status = status ?: loss_check(word, strcmp(a->command->noun, "topic") == 0);
     return status;
@@ -96,7 +96,8 @@ int restore_choice_read(struct restore_choice *choice, const struct args *a)
     choice->cluster_id = arg(a, "cluster");
     int status = store_time_read(a, "at", &choice->at_ms);
     /* 02:00 includes the backup of 02:00:00.3. */
-    if (status == STATUS_DONE && at != NULL && strchr(at, ':') != NULL && strchr(at, '.') == NULL)
+    if (status == STATUS_DONE && at != nullptr && strchr(at, ':') != nullptr &&
+        strchr(at, '.') == nullptr)
         choice->at_ms += 999;
     return status ?: arg_number(a, "owner", 1, INT32_MAX, &choice->owner);
 }

@@ -17,7 +17,7 @@ static size_t place_of(struct topic_batches *t, const struct batch_header *h)
         return (size_t)map_remove(&t->open, MAP_KEY(h->producer_id));
     if (!batch_is_transactional(h) || h->records_count == 0)
         return 0;
-    if (map_find(&t->open, MAP_KEY(h->producer_id)) == NULL)
+    if (map_find(&t->open, MAP_KEY(h->producer_id)) == nullptr)
         map_put(&t->open, MAP_KEY(h->producer_id), (void *)++t->begun);
     if (t->begun > t->outcomes.count)
         vec_push(&t->outcomes, ((struct txn_outcome){.marker_offset = INT64_MAX}));
@@ -55,11 +55,11 @@ void topic_batches_add(struct topic_batches *t, const struct backup_file *metada
     size_t place = place_of(t, h);
     if (batch_is_control(h) || h->records_count == 0 || h->base_offset >= t->end_offset)
         return;
-    const struct txn_outcome *outcome = place > 0 ? &t->outcomes.items[place - 1] : NULL;
+    const struct txn_outcome *outcome = place > 0 ? &t->outcomes.items[place - 1] : nullptr;
     const struct txn *txn = map_find(&metadata->txns, MAP_KEY(h->producer_id));
-    if (outcome != NULL &&
-        !(outcome->marker_offset < t->end_offset ? outcome->commits
-                                                 : txn != NULL && txn->state == TXN_PREPARE_COMMIT))
+    if (outcome != nullptr && !(outcome->marker_offset < t->end_offset
+                                    ? outcome->commits
+                                    : txn != nullptr && txn->state == TXN_PREPARE_COMMIT))
         return;
     topic_batches_fill(t, h->base_offset);
     buffer_append_slice(&t->out, batch);

@@ -97,7 +97,7 @@ static int parts_read(struct returning *k,
     for (size_t i = 0; err == 0 && i < k->parts.count; i++) {
         struct part *p = k->m.parts.arg = &k->parts.items[i];
         progress_show((int64_t)i, (int64_t)k->parts.count, "%s-%zu", p->r->log->topic, i);
-        err = rebuild_run(p->r, &k->m.parts, NULL) ?: end(p);
+        err = rebuild_run(p->r, &k->m.parts, nullptr) ?: end(p);
     }
     progress_clear();
     downloads_deinit(&k->m.downloads);
@@ -191,12 +191,12 @@ static struct create_topics_config *setting_find(const struct create_topics_topi
     FOR_EACH (it, t->configs, t->configs_count)
         if (slice_equal(it->name, name))
             return it;
-    return NULL;
+    return nullptr;
 }
 
 static void setting_add(struct create_topics_topic *t, struct slice name, struct slice value)
 {
-    if (setting_find(t, name) == NULL)
+    if (setting_find(t, name) == nullptr)
         t->configs[t->configs_count++] =
             (struct create_topics_config){.name = name, .value = value};
 }
@@ -210,8 +210,8 @@ static struct slice now_text(struct returning *k)
 static void retention_plan(struct returning *k)
 {
     const struct create_topics_config *given = setting_find(&k->topic, SLICE("retention.ms"));
-    k->retention_begins = setting_find(&k->topic, SLICE(RETENTION_FROM_MS)) == NULL &&
-                          (given == NULL || !slice_equals_text(given->value, "-1"));
+    k->retention_begins = setting_find(&k->topic, SLICE(RETENTION_FROM_MS)) == nullptr &&
+                          (given == nullptr || !slice_equals_text(given->value, "-1"));
     if (k->retention_begins)
         setting_add(&k->topic, SLICE(RETENTION_FROM_MS), now_text(k));
 }
@@ -237,7 +237,7 @@ static int topic_create(struct returning *k, struct create_topics_topic *topic, 
     struct create_topics_request in = {
         .topics = topic, .topics_count = 1, .timeout_ms = TIMEOUT_MS, .validate_only = only_check};
     struct create_topics_response out;
-    int status = cluster_ask(k->c, NULL, API_CREATE_TOPICS, INT16_MAX, &in, &out);
+    int status = cluster_ask(k->c, nullptr, API_CREATE_TOPICS, INT16_MAX, &in, &out);
     if (status != STATUS_DONE || out.topics_count != 1)
         return status ?: say(STATUS_REFUSED, "cannot read the broker's answer");
     k->topic_id = out.topics->topic_id;
@@ -285,17 +285,17 @@ static int topic_open(struct returning *k, bool only_check)
         const struct create_topics_config *own = setting_find(&k->topic, name);
         changes[topic.configs_count++] = (struct incremental_alter_configs_config){
             .name = name,
-            .config_operation = own != NULL ? CONFIG_SET : CONFIG_DELETE,
-            .value = own != NULL ? own->value : SLICE_NULL};
+            .config_operation = own != nullptr ? CONFIG_SET : CONFIG_DELETE,
+            .value = own != nullptr ? own->value : SLICE_NULL};
     }
     const struct create_topics_config *guard = setting_find(&k->topic, SLICE(TOPIC_DELETE_ENABLE));
-    if (guard != NULL)
+    if (guard != nullptr)
         changes[topic.configs_count++] = (struct incremental_alter_configs_config){
             .name = guard->name, .config_operation = CONFIG_SET, .value = guard->value};
     if (k->retention_begins)
         changes[topic.configs_count++] = (struct incremental_alter_configs_config){
             .name = SLICE(RETENTION_FROM_MS), .config_operation = CONFIG_SET, .value = now_text(k)};
-    int status = cluster_ask(k->c, NULL, API_INCREMENTAL_ALTER_CONFIGS, INT16_MAX, &in, &out);
+    int status = cluster_ask(k->c, nullptr, API_INCREMENTAL_ALTER_CONFIGS, INT16_MAX, &in, &out);
     FOR_EACH (it, out.responses, status == STATUS_DONE ? out.responses_count : 0)
         if (only_check ? it->error_code == ERR_TOPIC_AUTHORIZATION_FAILED
                        : it->error_code != ERR_NONE)
@@ -403,7 +403,7 @@ static void origin_note(struct returning *k)
 {
     char id[UUID_TEXT_SIZE];
     const struct create_topics_config *before = setting_find(&k->topic, SLICE(REDRIVE_ORIGINS));
-    struct slice earlier = before != NULL ? before->value : SLICE("");
+    struct slice earlier = before != nullptr ? before->value : SLICE("");
     uuid_to_text(k->parts.items[0].r->log->topic_id, id);
     struct incremental_alter_configs_config change = {
         .name = SLICE(REDRIVE_ORIGINS),
@@ -416,7 +416,7 @@ static void origin_note(struct returning *k)
                                                        .configs_count = 1};
     struct incremental_alter_configs_request in = {.resources = &topic, .resources_count = 1};
     struct incremental_alter_configs_response out;
-    if (cluster_ask(k->c, NULL, API_INCREMENTAL_ALTER_CONFIGS, INT16_MAX, &in, &out) !=
+    if (cluster_ask(k->c, nullptr, API_INCREMENTAL_ALTER_CONFIGS, INT16_MAX, &in, &out) !=
             STATUS_DONE ||
         out.responses_count != 1 || out.responses->error_code != ERR_NONE)
         say(STATUS_DONE,
@@ -455,7 +455,7 @@ static void tell(const struct returning *k, bool dry)
 static int connect_anew(struct returning *k, struct metadata_response *m)
 {
     connections_close(k->c);
-    return cluster_metadata(k->c, NULL, 0, m);
+    return cluster_metadata(k->c, nullptr, 0, m);
 }
 
 static int restore(struct returning *k)
@@ -495,12 +495,12 @@ static int source_load(struct returning *k, const struct args *a, const struct c
         return status;
     if (channel_version(k->c->first, API_RESTORE_RECORDS, 0) < 0)
         return say(STATUS_REFUSED, "the broker is not Millrace, or too old to restore a topic");
-    if (moment_find(&k->m, config, a->words.items[1]) != 0 || moment_load(&k->m, NULL) != 0 ||
+    if (moment_find(&k->m, config, a->words.items[1]) != 0 || moment_load(&k->m, nullptr) != 0 ||
         moment_check_whole(&k->m) != 0)
         return STATUS_REFUSED;
     k->m.parts.uncut = restore_accepts(a, "open-transactions");
     /* The brokers' addresses, for connect_anew(). */
-    return cluster_metadata(k->c, NULL, 0, &(struct metadata_response){0});
+    return cluster_metadata(k->c, nullptr, 0, &(struct metadata_response){0});
 }
 
 static int rehearse(struct returning *k)
@@ -520,7 +520,7 @@ int run_topic_restore(struct cluster *c, const struct args *a)
         status = parts_find(&k) ?: topic_describe(&k, a);
     if (status == STATUS_DONE)
         status = rehearse(&k);
-    if (status == STATUS_DONE && arg(a, "dry-run") != NULL)
+    if (status == STATUS_DONE && arg(a, "dry-run") != nullptr)
         tell(&k, true);
     else if (status == STATUS_DONE)
         status = restore(&k);

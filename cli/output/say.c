@@ -45,7 +45,7 @@ void say_given_again(struct slice what)
 
 int say_unread(const char *path, const char *error)
 {
-    return error == NULL ? STATUS_DONE : say(STATUS_USAGE, "cannot read %s: %s", path, error);
+    return error == nullptr ? STATUS_DONE : say(STATUS_USAGE, "cannot read %s: %s", path, error);
 }
 
 static enum status status_of(int16_t error_code)
@@ -104,7 +104,8 @@ bool say_confirmed(const char *fmt, ...)
     vfprintf(stderr, fmt, args);
     va_end(args);
     fputs(" [y/N] ", stderr);
-    return fgets(answer, sizeof(answer), stdin) != NULL && (answer[0] == 'y' || answer[0] == 'Y');
+    return fgets(answer, sizeof(answer), stdin) != nullptr &&
+           (answer[0] == 'y' || answer[0] == 'Y');
 }
 
 void json_print(struct buffer *b)

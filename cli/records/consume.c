@@ -20,8 +20,8 @@ void interrupts_catch(void)
 {
     /* Without SA_RESTART, so that poll() ends. The second signal ends the process. */
     struct sigaction action = {.sa_handler = interrupt, .sa_flags = (int)SA_RESETHAND};
-    sigaction(SIGINT, &action, NULL);
-    sigaction(SIGTERM, &action, NULL);
+    sigaction(SIGINT, &action, nullptr);
+    sigaction(SIGTERM, &action, nullptr);
 }
 
 int interrupts_seen(void)
@@ -35,7 +35,7 @@ static int range_of(const struct args *a, struct range *r)
 {
     const char *text;
     size_t at = 0, starts = 0;
-    while ((text = arg_next(a, "offset", &at)) != NULL) {
+    while ((text = arg_next(a, "offset", &at)) != nullptr) {
         if (strncmp(text, "e@", 2) != 0 && starts++ > 0)
             say_given_again(SLICE("a start"));
         if (range_read(text, clock_wall_ms(), r) < 0)
@@ -124,7 +124,7 @@ static int group_loop(struct reader *r, struct printer *p, const struct args *a)
     struct metadata_response found;
     struct slice *names = cluster_names(c, a->words.items, topics);
     int status = range_of(a, &range);
-    if (status == STATUS_DONE && (range.to.kind != POSITION_NONE || arg(a, "partition") != NULL))
+    if (status == STATUS_DONE && (range.to.kind != POSITION_NONE || arg(a, "partition") != nullptr))
         return say(STATUS_USAGE, "the group assigns the partitions: leave out --partition and "
                                  "the end of the offsets");
     if (status == STATUS_DONE)
@@ -153,9 +153,9 @@ int run_consume(struct cluster *c, const struct args *a)
     if (status != STATUS_DONE)
         return status;
     reader_start(&r, c, printer_print, &p);
-    r.stop_at_end = arg(a, "exit") != NULL;
+    r.stop_at_end = arg(a, "exit") != nullptr;
     interrupts_catch();
-    if (arg(a, "group") != NULL)
+    if (arg(a, "group") != nullptr)
         status = group_loop(&r, &p, a);
     else if ((status = partitions_begin(&r, a)) == STATUS_DONE)
         status = loop(&r, &p);

@@ -36,15 +36,15 @@ static void name_read(struct dump *d, const char *path)
     size_t size = strlen(path);
     while (size > 1 && path[size - 1] == '/')
         size--;
-    const char *slash = memrchr(path, '/', size), *name = slash != NULL ? slash + 1 : path;
+    const char *slash = memrchr(path, '/', size), *name = slash != nullptr ? slash + 1 : path;
     size -= (size_t)(name - path);
     const char *dot = memrchr(name, '.', size);
-    if (dot != NULL && size > 8 &&
+    if (dot != nullptr && size > 8 &&
         (memcmp(name + size - 6, "-stray", 6) == 0 || memcmp(name + size - 8, "-deleted", 8) == 0))
         size = (size_t)(dot - name);
     const char *dash = memrchr(name, '-', size);
-    d->topic = slice_of(name, dash != NULL ? (size_t)(dash - name) : size);
-    d->partition = dash != NULL ? (int32_t)strtol(dash + 1, NULL, 10) : -1;
+    d->topic = slice_of(name, dash != nullptr ? (size_t)(dash - name) : size);
+    d->partition = dash != nullptr ? (int32_t)strtol(dash + 1, nullptr, 10) : -1;
 }
 
 static enum outcome outcome_of(struct dump *d, struct slice batch, const struct batch_header *h)

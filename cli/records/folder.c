@@ -25,26 +25,26 @@ static int64_t start_read(const char *dir)
     char path[PATH_MAX], text[32];
     snprintf(path, sizeof(path), "%s/log-start-offset-checkpoint", dir);
     FILE *file = fopen(path, "re");
-    if (file == NULL)
+    if (file == nullptr)
         return 0;
     size_t size = fread(text, 1, sizeof(text) - 1, file);
     fclose(file);
     text[size] = '\0';
-    return strncmp(text, "0\n", 2) == 0 ? strtoll(text + 2, NULL, 10) : 0;
+    return strncmp(text, "0\n", 2) == 0 ? strtoll(text + 2, nullptr, 10) : 0;
 }
 
 int folder_open(struct folder *f, const char *path)
 {
     *f = (struct folder){.path = path, .start_offset = start_read(path)};
     DIR *dir = opendir(path);
-    if (dir == NULL)
+    if (dir == nullptr)
         return say(STATUS_USAGE, "cannot read %s: %s", path, strerror(errno));
     bool journaled = false;
-    for (const struct dirent *entry; (entry = readdir(dir)) != NULL;) {
+    for (const struct dirent *entry; (entry = readdir(dir)) != nullptr;) {
         if (strspn(entry->d_name, "0123456789") != NAME_DIGITS)
             continue;
         if (strcmp(entry->d_name + NAME_DIGITS, ".log") == 0)
-            vec_push(&f->segments, strtoll(entry->d_name, NULL, 10));
+            vec_push(&f->segments, strtoll(entry->d_name, nullptr, 10));
         journaled |= strcmp(entry->d_name + NAME_DIGITS, ".journaled") == 0;
     }
     closedir(dir);

@@ -27,7 +27,7 @@ static size_t code_read(const char *at, char *out)
     }
     for (int i = 0; i < 2 && isxdigit((unsigned char)at[2 + i]); i++)
         digits[i] = at[2 + i];
-    *out = (char)strtol(digits, NULL, 16);
+    *out = (char)strtol(digits, nullptr, 16);
     return digits[0] != '\0' ? 2 + strlen(digits) : 0;
 }
 
@@ -36,9 +36,9 @@ size_t escapes_replace(char *text)
     static const char NAMES[] = "ntr", NAMED[] = "\n\t\r";
     char *to = text, code;
     for (const char *at = text; *at != '\0'; at++, to++) {
-        const char *name = at[0] == '\\' && at[1] != '\0' ? strchr(NAMES, at[1]) : NULL;
+        const char *name = at[0] == '\\' && at[1] != '\0' ? strchr(NAMES, at[1]) : nullptr;
         size_t size = code_read(at, &code);
-        if (name != NULL) {
+        if (name != nullptr) {
             *to = NAMED[name - NAMES];
             at++;
         } else if (size > 0) {
@@ -76,9 +76,9 @@ static char encoding_read(const char **at)
 static char *inside(const char **at, const char *open, const char *close)
 {
     size_t size = strlen(open);
-    const char *end = strncmp(*at, open, size) == 0 ? strstr(*at + size, close) : NULL;
-    if (end == NULL)
-        return NULL;
+    const char *end = strncmp(*at, open, size) == 0 ? strstr(*at + size, close) : nullptr;
+    if (end == nullptr)
+        return nullptr;
     char *text = slice_to_text(slice_of(*at + size, (size_t)(end - *at) - size));
     *at = end + strlen(close);
     return text;
@@ -95,18 +95,18 @@ int format_read(struct records_format *f, const char *text, char *wrong)
         }
         struct format_part part = {.token = at[1]};
         *wrong = at[1];
-        if (at[1] == '\0' || strchr("skvSKRtpoThedD%", at[1]) == NULL)
+        if (at[1] == '\0' || strchr("skvSKRtpoThedD%", at[1]) == nullptr)
             return -EINVAL;
         at += 2;
         if (part.token == '%') {
             text_add(f, "%", 1);
             continue;
         }
-        if (strchr("skv", part.token) != NULL)
+        if (strchr("skv", part.token) != nullptr)
             part.encoding = encoding_read(&at);
         else if (part.token == 'd')
             part.text = inside(&at, "{strftime[", "]}");
-        else if (part.token == 'h' && (part.text = inside(&at, "{", "}")) != NULL)
+        else if (part.token == 'h' && (part.text = inside(&at, "{", "}")) != nullptr)
             part.text_size = escapes_replace(part.text);
         vec_push(&f->parts, part);
     }
@@ -135,7 +135,7 @@ static void bytes_write(const struct records_format *f, struct slice bytes, char
         json_bytes(&text, bytes);
         buffer_append_slice(out, buffer_slice(&text));
         buffer_deinit(&text);
-    } else if (bytes.size == 0 && f->null != NULL) {
+    } else if (bytes.size == 0 && f->null != nullptr) {
         buffer_append(out, f->null, strlen(f->null));
     } else if (f->show) {
         text_show(out, bytes, true);
@@ -152,7 +152,7 @@ static void headers_write(const struct records_format *f, const char *form, stru
     struct records_format plain = {.show = f->show};
     bool first = true;
     while (record_header_next(&headers, &name, &value) == 1) {
-        if (form == NULL) {
+        if (form == nullptr) {
             if (!first)
                 buffer_append(out, ",", 1);
             first = false;
@@ -160,7 +160,7 @@ static void headers_write(const struct records_format *f, const char *form, stru
             buffer_append(out, "=", 1);
             bytes_write(&plain, slice_is_null(value) ? SLICE("NULL") : value, 0, out);
         }
-        for (const char *at = form; at != NULL && *at != '\0'; at++) {
+        for (const char *at = form; at != nullptr && *at != '\0'; at++) {
             bool token = at[0] == '%' && (at[1] == 'k' || at[1] == 'v');
             if (token)
                 bytes_write(&plain, at[1] == 'k' ? name : value, 0, out);
@@ -176,7 +176,7 @@ static void time_write(const char *form, int64_t ms, struct buffer *out)
     char text[256];
     struct tm parts;
     time_t seconds = (time_t)(ms / 1000);
-    if (form == NULL || gmtime_r(&seconds, &parts) == NULL) {
+    if (form == nullptr || gmtime_r(&seconds, &parts) == nullptr) {
         time_text(ms, text);
         buffer_printf(out, "%s", text);
         return;

@@ -23,7 +23,7 @@
 static void text_export(const char *name, struct slice value)
 {
     char *text = slice_to_text(value);
-    if (text != NULL && strlen(text) == value.size && value.size <= KEY_BYTES_MAX)
+    if (text != nullptr && strlen(text) == value.size && value.size <= KEY_BYTES_MAX)
         setenv(name, text, 1);
     else
         unsetenv(name);
@@ -65,7 +65,7 @@ void job_set_umask(mode_t mask)
 
 int job_start(struct records_job *j, const char *command, const struct shown *record)
 {
-    char *words[] = {(char *)"sh", (char *)"-c", (char *)(uintptr_t)command, NULL};
+    char *words[] = {(char *)"sh", (char *)"-c", (char *)(uintptr_t)command, nullptr};
     posix_spawn_file_actions_t files;
     posix_spawnattr_t attributes;
     sigset_t ignored;
@@ -122,12 +122,12 @@ static int parent_of(int pid)
     int parent;
     snprintf(text, sizeof(text), "/proc/%d/stat", pid);
     FILE *file = fopen(text, "re");
-    if (file == NULL)
+    if (file == nullptr)
         return -1;
-    const char *rest = fgets(text, sizeof(text), file) != NULL ? strrchr(text, ')') : NULL;
+    const char *rest = fgets(text, sizeof(text), file) != nullptr ? strrchr(text, ')') : nullptr;
     fclose(file);
-    return rest != NULL && sscanf(rest, ") %c %d", &state, &parent) == 2 && state != 'Z' ? parent
-                                                                                         : -1;
+    return rest != nullptr && sscanf(rest, ") %c %d", &state, &parent) == 2 && state != 'Z' ? parent
+                                                                                            : -1;
 }
 
 static void family_send(const struct family *f, int signal)
@@ -140,17 +140,17 @@ static void family_send(const struct family *f, int signal)
 static void family_end(struct family *f, int signal)
 {
     DIR *all = opendir("/proc");
-    for (size_t known = 0; all != NULL && known < f->pids.count; rewinddir(all)) {
+    for (size_t known = 0; all != nullptr && known < f->pids.count; rewinddir(all)) {
         known = f->pids.count;
         family_send(f, SIGSTOP);
-        for (const struct dirent *entry; (entry = readdir(all)) != NULL;) {
-            int pid = (int)strtol(entry->d_name, NULL, 10); /* 0 for other names */
+        for (const struct dirent *entry; (entry = readdir(all)) != nullptr;) {
+            int pid = (int)strtol(entry->d_name, nullptr, 10); /* 0 for other names */
             if (pid > 0 && !ids_contain(f->pids.items, (int)known, pid) &&
                 ids_contain(f->pids.items, (int)known, parent_of(pid)))
                 vec_push(&f->pids, pid);
         }
     }
-    if (all != NULL)
+    if (all != nullptr)
         closedir(all);
     family_send(f, signal);
     family_send(f, SIGCONT);
@@ -163,7 +163,7 @@ void job_stop(struct records_job *j)
     family_end(&f, SIGTERM);
     for (int64_t end_ms = clock_monotonic_ms() + GRACE_MS;
          f.pids.count > 0 && clock_monotonic_ms() < end_ms;) {
-        (void)poll(NULL, 0, LOOK_MS);
+        (void)poll(nullptr, 0, LOOK_MS);
         for (size_t i = f.pids.count; i-- > 0;)
             if (parent_of(f.pids.items[i]) < 0)
                 vec_remove(&f.pids, i);

@@ -21,7 +21,7 @@ enum position_kind reset_position(const struct settings *s)
     if (setting_is(s, KEY, "earliest") || setting_is(s, KEY, "smallest") ||
         setting_is(s, KEY, "beginning"))
         return POSITION_BEGINNING;
-    return setting(s, KEY) == NULL || setting_is(s, KEY, "latest") ||
+    return setting(s, KEY) == nullptr || setting_is(s, KEY, "latest") ||
                    setting_is(s, KEY, "largest") || setting_is(s, KEY, "end")
                ? POSITION_BEFORE_END
                : POSITION_NONE;
@@ -51,7 +51,7 @@ int16_t member_connect(struct member *m)
     struct find_coordinator_response out;
     struct metadata_response metadata;
     struct buffer why = {0};
-    if (m->coordinator != NULL)
+    if (m->coordinator != nullptr)
         return ERR_NONE;
     if (!cluster_metadata_again(c, m->topics, m->topics_count, &metadata))
         return ERR_COORDINATOR_NOT_AVAILABLE;
@@ -67,16 +67,16 @@ int16_t member_connect(struct member *m)
         return out.coordinators->error_code;
     char *host = slice_to_text(out.coordinators->host);
     if (channel_open(&c->rules, host, out.coordinators->port, &m->coordinator, &why) < 0)
-        m->coordinator = NULL;
+        m->coordinator = nullptr;
     free(host);
     buffer_deinit(&why);
-    return m->coordinator != NULL ? ERR_NONE : ERR_COORDINATOR_NOT_AVAILABLE;
+    return m->coordinator != nullptr ? ERR_NONE : ERR_COORDINATOR_NOT_AVAILABLE;
 }
 
 void member_disconnect(struct member *m)
 {
     channel_close(m->coordinator);
-    m->coordinator = NULL;
+    m->coordinator = nullptr;
 }
 
 bool member_ask(struct member *m, int16_t api_key, int16_t version_max, const void *in, void *out)
@@ -100,13 +100,13 @@ static struct offset_commit_request commit_request(struct member *m)
                                        .generation_id_or_member_epoch = m->epoch,
                                        .member_id = slice_from_text(m->id),
                                        .retention_time_ms = -1};
-    struct offset_commit_topic *topic = NULL;
+    struct offset_commit_topic *topic = nullptr;
     int32_t count = (int32_t)m->reader->parts.count;
     in.topics = offset_commit_topic_array(&c->arena, count);
     FOR_EACH (part, m->reader->parts.items, count) {
         if (part->position == part->committed || part->is_former)
             continue;
-        if (topic == NULL || !slice_equal(topic->name, part->topic)) {
+        if (topic == nullptr || !slice_equal(topic->name, part->topic)) {
             topic = &in.topics[in.topics_count++];
             topic->name = part->topic;
             topic->topic_id = part->topic_id;
@@ -329,7 +329,7 @@ static int beat(struct member *m)
     m->lost_ms = 0;
     m->epoch = out.member_epoch;
     m->beat_ms = clock_monotonic_ms() + out.heartbeat_interval_ms;
-    if (out.assignment == NULL)
+    if (out.assignment == nullptr)
         return STATUS_DONE;
     return knows_all(m, out.assignment) ? assignment_take(m, out.assignment) : ids_renew(m);
 }

@@ -40,7 +40,7 @@ bool printer_print(void *arg, const struct shown *record)
 {
     struct printer *p = arg;
     struct shown decoded;
-    if (p->decoding.decoder != NULL) {
+    if (p->decoding.decoder != nullptr) {
         decoded = *record;
         record = &decoded;
         if (decoding_apply(&p->decoding, &decoded) != STATUS_DONE) {
@@ -72,11 +72,11 @@ static char *usual_form(const struct args *a)
 {
     const char *key = arg(a, "key-delimiter"), *end = arg(a, "delimiter");
     struct buffer form = {0};
-    if (key != NULL)
+    if (key != nullptr)
         delimiter_add(&form, "%k", key);
-    if (arg(a, "offsets") != NULL)
-        delimiter_add(&form, "%o", key != NULL ? key : " ");
-    delimiter_add(&form, "%s", end != NULL ? end : "\\n");
+    if (arg(a, "offsets") != nullptr)
+        delimiter_add(&form, "%o", key != nullptr ? key : " ");
+    delimiter_add(&form, "%s", end != nullptr ? end : "\\n");
     char *text = slice_to_text(buffer_slice(&form));
     buffer_deinit(&form);
     return text;
@@ -84,15 +84,15 @@ static char *usual_form(const struct args *a)
 
 int printer_read(struct cluster *c, const struct args *a, struct printer *p)
 {
-    char *form = arg(a, "format") != NULL ? mem_strdup(arg(a, "format")) : usual_form(a);
-    const char *end = c->json ? NULL : arg(a, "delimiter");
+    char *form = arg(a, "format") != nullptr ? mem_strdup(arg(a, "format")) : usual_form(a);
+    const char *end = c->json ? nullptr : arg(a, "delimiter");
     char wrong;
     *p = (struct printer){.json = c->json,
-                          .envelope = arg(a, "envelope") != NULL,
-                          .unbuffered = arg(a, "unbuffered") != NULL,
-                          .end = mem_strdup(end != NULL ? end : "\n")};
+                          .envelope = arg(a, "envelope") != nullptr,
+                          .unbuffered = arg(a, "unbuffered") != nullptr,
+                          .end = mem_strdup(end != nullptr ? end : "\n")};
     escapes_replace(p->end);
-    p->format.null = arg(a, "null") != NULL ? "NULL" : NULL;
+    p->format.null = arg(a, "null") != nullptr ? "NULL" : nullptr;
     p->format.show = isatty(STDOUT_FILENO);
     p->printed_ms = clock_monotonic_ms();
     int status = arg_number(a, "count", 1, INT64_MAX, &p->left);
@@ -102,7 +102,7 @@ int printer_read(struct cluster *c, const struct args *a, struct printer *p)
         status = wrong == '\0' ? say(STATUS_USAGE, "a %% ends the format: write %%%%")
                                : say(STATUS_USAGE, "%%%c in the format is not known", wrong);
     free(form);
-    if (status == STATUS_DONE && arg(a, "decode") != NULL)
+    if (status == STATUS_DONE && arg(a, "decode") != nullptr)
         status = decoding_start(&p->decoding, c, a);
     return status;
 }

@@ -43,13 +43,13 @@ static int headers_read(struct input *in, const struct args *a)
 {
     const char *text;
     size_t at = 0;
-    while ((text = arg_next(a, "header", &at)) != NULL) {
+    while ((text = arg_next(a, "header", &at)) != nullptr) {
         size_t size = strcspn(text, "=");
         if (size == 0)
             return say(STATUS_USAGE, "\"%s\" is not a header. Write it as name=value", text);
         record_headers_add(&in->headers, slice_of(text, size));
         record_headers_add(&in->headers,
-                           slice_from_text(text[size] == '=' ? text + size + 1 : NULL));
+                           slice_from_text(text[size] == '=' ? text + size + 1 : nullptr));
         in->headers_count++;
     }
     return STATUS_DONE;
@@ -59,21 +59,21 @@ static int headers_read(struct input *in, const struct args *a)
 
 static bool encodes(const struct input *in, enum sr_part part)
 {
-    return in->encoders[part].schema != NULL;
+    return in->encoders[part].schema != nullptr;
 }
 
 static int encoders_open(struct input *in, struct cluster *c, const struct args *a)
 {
     const char *names[SR_PARTS] = {arg(a, "key-schema"), arg(a, "schema")};
     struct schemas registry;
-    if (names[SR_KEY] == NULL && names[SR_VALUE] == NULL)
+    if (names[SR_KEY] == nullptr && names[SR_VALUE] == nullptr)
         return STATUS_DONE;
     int status = schemas_open(&registry, c, a);
     for (enum sr_part part = SR_KEY; part < SR_PARTS && status == STATUS_DONE; part++) {
         struct sr_encoder *e = &in->encoders[part];
         struct slice subject;
         int32_t version;
-        if (names[part] == NULL)
+        if (names[part] == nullptr)
             continue;
         subject_split(names[part], &subject, &version);
         e->topic = slice_from_text(a->words.items[0]);
@@ -129,12 +129,12 @@ static int plain_add(struct input *in, struct slice key, struct slice value)
 static int line_take(struct input *in, struct slice line)
 {
     struct slice key = in->fixed_key, value = line, d = in->key_delimiter;
-    const uint8_t *at = d.size > 0 ? memmem(line.data, line.size, d.data, d.size) : NULL;
+    const uint8_t *at = d.size > 0 ? memmem(line.data, line.size, d.data, d.size) : nullptr;
     if (line.size == 0)
         return STATUS_DONE;
     if (in->line == 1 && (begins(line, BYTE_ORDER_MARK) || begins(line, "\xff\xfe")))
         say(STATUS_DONE, "the input begins with a byte order mark, which is sent as it is");
-    if (at != NULL) {
+    if (at != nullptr) {
         size_t size = (size_t)(at - line.data);
         key = in->nulls && size == 0 ? in->fixed_key : slice_of(line.data, size);
         value = slice_of(at + d.size, line.size - size - d.size);
@@ -154,10 +154,10 @@ static int object_take(struct input *in, struct slice line)
     buffer_append_slice(&headers, buffer_slice(&in->headers));
     struct json_line_rules rules = {clock_wall_ms(), encodes(in, SR_KEY), encodes(in, SR_VALUE)};
     const char *why = json_line_read(&arena, line, rules, &headers, &record);
-    for (enum sr_part part = SR_KEY; why == NULL && part < SR_PARTS; part++)
+    for (enum sr_part part = SR_KEY; why == nullptr && part < SR_PARTS; part++)
         if (encodes(in, part))
             record.headers_count -= sr_headers_drop(&headers, part);
-    if (why == NULL && !slice_is_null(record.topic) &&
+    if (why == nullptr && !slice_is_null(record.topic) &&
         !slice_equal(record.topic, in->producer.topic)) {
         if (!in->told_other_topic)
             say(STATUS_DONE,
@@ -167,11 +167,11 @@ static int object_take(struct input *in, struct slice line)
         in->told_other_topic = true;
         record.partition = -1;
     }
-    if (why == NULL && in->partition < 0 && record.partition >= in->producer.parts_count)
+    if (why == nullptr && in->partition < 0 && record.partition >= in->producer.parts_count)
         why = "the topic has no such \"partition\"";
-    int status = why != NULL ? say(STATUS_USAGE, "line %lld is not a JSON record: %s",
-                                   (long long)in->line, why)
-                             : add(in, &record, buffer_slice(&headers));
+    int status = why != nullptr ? say(STATUS_USAGE, "line %lld is not a JSON record: %s",
+                                      (long long)in->line, why)
+                                : add(in, &record, buffer_slice(&headers));
     buffer_deinit(&headers);
     arena_deinit(&arena);
     return status;
@@ -212,13 +212,13 @@ static int lines_take(struct input *in, struct buffer *bytes, bool ended)
     while (status == STATUS_DONE && in->left != 0 && from < bytes->size) {
         const uint8_t *at = bytes->data + from;
         const uint8_t *end = memmem(at, bytes->size - from, in->delimiter.data, in->delimiter.size);
-        if (end == NULL && !ended)
+        if (end == nullptr && !ended)
             break;
-        size_t size = end != NULL ? (size_t)(end - at) : bytes->size - from;
+        size_t size = end != nullptr ? (size_t)(end - at) : bytes->size - from;
         in->line++;
         status =
             (in->json || encodes(in, SR_VALUE) ? json_take : line_take)(in, slice_of(at, size));
-        from += size + (end != NULL ? in->delimiter.size : 0);
+        from += size + (end != nullptr ? in->delimiter.size : 0);
     }
     if (from > 0) {
         memmove(bytes->data, bytes->data + from, bytes->size - from);
@@ -263,10 +263,10 @@ static int file_read(struct input *in, int fd)
         n = read(fd, buffer_reserve(&bytes, READ_BYTES), READ_BYTES);
         bytes.size += n > 0 ? (size_t)n : 0;
     } while (n > 0 && bytes.size < INT32_MAX);
-    const char *error = n < 0 ? strerror(errno) : NULL;
-    if (error == NULL && encodes(in, SR_VALUE))
+    const char *error = n < 0 ? strerror(errno) : nullptr;
+    if (error == nullptr && encodes(in, SR_VALUE))
         error = text_decode(buffer_slice(&bytes), &text);
-    int status = error != NULL
+    int status = error != nullptr
                      ? say_unread("the input", error)
                      : plain_add(in, in->fixed_key, buffer_slice(text.size > 0 ? &text : &bytes));
     buffer_deinit(&text);
@@ -276,8 +276,9 @@ static int file_read(struct input *in, int fd)
 
 static int input_read(struct input *in, const struct args *a)
 {
-    bool lines = in->json || arg(a, "lines") != NULL;
-    if (a->words.count > 1 && !lines && (in->key_delimiter.size > 0 || arg(a, "delimiter") != NULL))
+    bool lines = in->json || arg(a, "lines") != nullptr;
+    if (a->words.count > 1 && !lines &&
+        (in->key_delimiter.size > 0 || arg(a, "delimiter") != nullptr))
         say(STATUS_DONE, "each file is one record, so a delimiter has no effect without --lines");
     if (a->words.count == 1 && isatty(STDIN_FILENO) && isatty(STDERR_FILENO))
         fputs("Each line is a record. Ctrl-D ends.\n", stderr);
@@ -296,18 +297,18 @@ static int input_read(struct input *in, const struct args *a)
 
 static struct slice delimiter_read(const struct args *a, const char *name, const char *absent)
 {
-    char *text = arg(a, name) != NULL || absent != NULL
-                     ? mem_strdup(arg(a, name) != NULL ? arg(a, name) : absent)
-                     : NULL;
-    return text != NULL ? slice_of(text, escapes_replace(text)) : SLICE_NULL;
+    char *text = arg(a, name) != nullptr || absent != nullptr
+                     ? mem_strdup(arg(a, name) != nullptr ? arg(a, name) : absent)
+                     : nullptr;
+    return text != nullptr ? slice_of(text, escapes_replace(text)) : SLICE_NULL;
 }
 
 static int options_read(struct input *in, struct cluster *c, const struct args *a)
 {
     *in = (struct input){.json = c->json,
-                         .nulls = arg(a, "null") != NULL,
+                         .nulls = arg(a, "null") != nullptr,
                          .delimiter = delimiter_read(a, "delimiter", "\n"),
-                         .key_delimiter = delimiter_read(a, "key-delimiter", NULL),
+                         .key_delimiter = delimiter_read(a, "key-delimiter", nullptr),
                          .fixed_key = slice_from_text(arg(a, "with-key")),
                          .partition = -1,
                          .left = -1};
@@ -320,7 +321,7 @@ static int options_read(struct input *in, struct cluster *c, const struct args *
         if (S_ISDIR(file.st_mode))
             return say(STATUS_USAGE, "cannot read %s: %s", *path, strerror(EISDIR));
     }
-    if (arg(a, "compression") != NULL)
+    if (arg(a, "compression") != nullptr)
         settings_put(&c->settings, "compression.type", arg(a, "compression"));
     int status = arg_number(a, "partition", -1, INT32_MAX, &in->partition);
     if (status == STATUS_DONE)
@@ -333,7 +334,7 @@ static int partitioner_check(const struct input *in, const struct cluster *c, co
 {
     const char *partitioner = setting(&c->settings, "partitioner");
     bool has_keys = arg(a, "key-delimiter") || arg(a, "with-key") || arg(a, "json");
-    if (!has_keys || in->partition >= 0 || partitioner == NULL ||
+    if (!has_keys || in->partition >= 0 || partitioner == nullptr ||
         strncasecmp(partitioner, "fnv1a", 5) != 0)
         return STATUS_DONE;
     return say(STATUS_USAGE, "partitioner=%s is not supported. Choose another one, or --partition",

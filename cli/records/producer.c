@@ -66,7 +66,7 @@ static int id_get(struct records_producer *p)
     in.transactional_id = SLICE_NULL;
     in.transaction_timeout_ms = 60000;
     do {
-        int status = cluster_ask(p->cluster, NULL, API_INIT_PRODUCER_ID, 5, &in, &out);
+        int status = cluster_ask(p->cluster, nullptr, API_INIT_PRODUCER_ID, 5, &in, &out);
         if (status != STATUS_DONE)
             return status;
     } while (cluster_again(out.error_code, deadline_ms));
@@ -83,19 +83,19 @@ static int rules_read(struct records_producer *p, const struct settings *s)
 {
     const char *codec = setting(s, "compression.type"), *acks = setting(s, "acks");
     const char *partitioner = setting(s, "partitioner");
-    p->codec = codec == NULL || strcmp(codec, "none") == 0 ? CODEC_NONE : -1;
+    p->codec = codec == nullptr || strcmp(codec, "none") == 0 ? CODEC_NONE : -1;
     for (int i = CODEC_GZIP; i <= CODEC_ZSTD; i++)
-        if (codec != NULL && strcmp(codec, codec_name(i)) == 0)
+        if (codec != nullptr && strcmp(codec, codec_name(i)) == 0)
             p->codec = i;
     if (p->codec < 0)
         return say(STATUS_USAGE, "\"%s\" is not a codec: use none, gzip, snappy, lz4 or zstd",
                    codec);
-    if (setting(s, "transactional.id") != NULL)
+    if (setting(s, "transactional.id") != nullptr)
         return say(STATUS_USAGE, "millrace produce has no transactions");
     /* With acks=0 there would be no proof that the records have arrived, so it counts as 1. */
-    p->acks = acks != NULL && (strcmp(acks, "1") == 0 || strcmp(acks, "0") == 0) ? 1 : -1;
-    p->by_crc = partitioner != NULL && strncmp(partitioner, "consistent", 10) == 0;
-    if (partitioner != NULL && !p->by_crc && strncmp(partitioner, "murmur2", 7) != 0 &&
+    p->acks = acks != nullptr && (strcmp(acks, "1") == 0 || strcmp(acks, "0") == 0) ? 1 : -1;
+    p->by_crc = partitioner != nullptr && strncmp(partitioner, "consistent", 10) == 0;
+    if (partitioner != nullptr && !p->by_crc && strncmp(partitioner, "murmur2", 7) != 0 &&
         strcmp(partitioner, "default") != 0)
         say(STATUS_DONE, "partitioner=%s is not supported, so murmur2_random is used", partitioner);
     p->delivery_ms = setting_number(s, "delivery.timeout.ms", DELIVERY_MS);
@@ -125,7 +125,7 @@ static void stop(struct records_producer *p)
         buffer_deinit(&p->parts[i].sent);
     }
     free(p->parts);
-    p->parts = NULL;
+    p->parts = nullptr;
     p->parts_count = 0;
 }
 
@@ -363,8 +363,9 @@ static void questions_check(struct records_producer *p)
     int64_t now_ms = clock_monotonic_ms();
     for (int32_t i = 0; i < p->parts_count; i++) {
         struct producer_part *part = &p->parts[i];
-        struct cluster_node *node = part->asked >= 0 ? cluster_node(p->cluster, part->asked) : NULL;
-        bool waits = node != NULL && node->stream != NULL && node->stream->api != NULL;
+        struct cluster_node *node =
+            part->asked >= 0 ? cluster_node(p->cluster, part->asked) : nullptr;
+        bool waits = node != nullptr && node->stream != nullptr && node->stream->api != nullptr;
         if (waits && part->leader != part->asked) {
             cluster_stream_close(node);
             waits = false;
@@ -409,14 +410,14 @@ static int send_all(struct records_producer *p, bool *waiting)
             continue;
         if (!cluster_stream(p->cluster, node))
             p->leaders_unknown = true;
-        else if (node->stream->api == NULL)
+        else if (node->stream->api == nullptr)
             status = request_send(p, node);
     }
     *waiting = false;
     for (int32_t i = 0; i < p->parts_count; i++) {
         const struct producer_part *part = &p->parts[i];
         const struct cluster_node *node = cluster_node(p->cluster, part->leader);
-        bool busy = node != NULL && node->stream != NULL && node->stream->api != NULL;
+        bool busy = node != nullptr && node->stream != nullptr && node->stream->api != nullptr;
         *waiting = *waiting || (has_work(part) && part->asked < 0 && !busy);
     }
     return status;

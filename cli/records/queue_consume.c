@@ -108,7 +108,7 @@ static int beat(struct worker *w, int32_t epoch)
     m->lost_ms = 0;
     m->epoch = out.member_epoch;
     m->beat_ms = clock_monotonic_ms() + out.heartbeat_interval_ms;
-    if (out.assignment != NULL)
+    if (out.assignment != nullptr)
         assignment_take(w, out.assignment);
     return STATUS_DONE;
 }
@@ -127,7 +127,7 @@ static void beat_if_due(struct worker *w)
 static struct session *session_get(struct worker *w, int32_t node)
 {
     struct session *s = map_find(&w->sessions, MAP_KEY(node));
-    if (s == NULL) {
+    if (s == nullptr) {
         map_put(&w->sessions, MAP_KEY(node), s = mem_zalloc(sizeof(*s)));
         s->node = node;
     }
@@ -139,7 +139,7 @@ static bool session_ask(struct worker *w, struct session *s, int16_t api_key, co
                         void *out)
 {
     struct cluster_node *node = cluster_node(w->cluster, s->node);
-    int16_t version = node != NULL && cluster_stream(w->cluster, node)
+    int16_t version = node != nullptr && cluster_stream(w->cluster, node)
                           ? channel_version(node->stream, api_key, INT16_MAX)
                           : -1;
     if (version >= 0 &&
@@ -148,7 +148,7 @@ static bool session_ask(struct worker *w, struct session *s, int16_t api_key, co
         s->epoch = s->epoch < INT32_MAX ? s->epoch + 1 : 1;
         return true;
     }
-    if (node != NULL)
+    if (node != nullptr)
         cluster_stream_close(node);
     s->epoch = 0;
     w->reader.leaders_unknown = true;
@@ -196,7 +196,7 @@ static int16_t acknowledge_send(struct worker *w, struct delivery *d,
         return ERR_UNKNOWN_SERVER_ERROR;
     /* Only the message tells a group that forbids renewals from a lock that is lost. */
     char *message = slice_to_text(out.responses->partitions->error_message);
-    d->renews = d->renews && (message == NULL || strcasestr(message, "renew") == NULL);
+    d->renews = d->renews && (message == nullptr || strcasestr(message, "renew") == nullptr);
     free(message);
     d->lock_ms = out.acquisition_lock_timeout_ms > 0 ? out.acquisition_lock_timeout_ms : d->lock_ms;
     return out.responses->partitions->error_code;
@@ -250,8 +250,8 @@ static struct acknowledgement_batch batch_of(int64_t first, int64_t last, int ty
 static void verdict_add(struct delivery *d, int64_t first, int64_t last, int type)
 {
     struct acknowledgement_batch *before =
-        d->verdicts.count > 0 ? &d->verdicts.items[d->verdicts.count - 1] : NULL;
-    if (before != NULL && before->last_offset + 1 == first && *before->acknowledge_types == type)
+        d->verdicts.count > 0 ? &d->verdicts.items[d->verdicts.count - 1] : nullptr;
+    if (before != nullptr && before->last_offset + 1 == first && *before->acknowledge_types == type)
         before->last_offset = last;
     else if (type != LOST)
         vec_push(&d->verdicts, batch_of(first, last, type));
@@ -268,9 +268,9 @@ static const struct share_fetch_acquired_record *gaps_add(struct delivery *d, in
         if (first <= last)
             verdict_add(d, first, last, GAP);
         if (offset <= r->last_offset)
-            return offset >= MAX(r->first_offset, d->next) ? r : NULL;
+            return offset >= MAX(r->first_offset, d->next) ? r : nullptr;
     }
-    return NULL;
+    return nullptr;
 }
 
 /* Renews the lock if it is time. Returns false if it is lost. */
@@ -337,13 +337,13 @@ static int batch_deliver(struct worker *w, struct delivery *d, struct slice batc
         struct shown shown =
             reader_shown(d->topic, d->in->partition_index, d->session->node, h, &record);
         const struct share_fetch_acquired_record *range = gaps_add(d, shown.offset);
-        if (range == NULL)
+        if (range == nullptr)
             continue;
         shown.delivery = range->delivery_count;
-        if (w->command == NULL)
+        if (w->command == nullptr)
             w->reader.stopped = !printer_print(&w->printer, &shown);
         verdict_add(d, shown.offset, shown.offset,
-                    w->command != NULL ? command_run(w, d, &shown) : w->verdict);
+                    w->command != nullptr ? command_run(w, d, &shown) : w->verdict);
     }
     return MIN(rc, 0);
 }
@@ -404,7 +404,7 @@ static void topics_fill(struct worker *w, struct session *s, struct share_fetch_
 /* Returns false if the leader could not be asked, or has refused something. */
 static bool fetch(struct worker *w, struct session *s, int wait_ms)
 {
-    int64_t most = w->command != NULL ? 1 : w->printer.left > 0 ? w->printer.left : RECORDS_MAX;
+    int64_t most = w->command != nullptr ? 1 : w->printer.left > 0 ? w->printer.left : RECORDS_MAX;
     struct share_fetch_request in = {.group_id = w->member.group,
                                      .member_id = slice_from_text(w->member.id),
                                      .max_wait_ms = wait_ms,
@@ -469,13 +469,13 @@ static void round_run(struct worker *w)
 
 static int options_read(struct worker *w, const struct args *a)
 {
-    bool release = arg(a, "release") != NULL, reject = arg(a, "reject") != NULL;
+    bool release = arg(a, "release") != nullptr, reject = arg(a, "reject") != nullptr;
     w->command = arg(a, "exec");
     w->verdict = release ? RELEASE : reject ? REJECT : ACCEPT;
-    if (release + reject + (w->command != NULL) > 1)
+    if (release + reject + (w->command != nullptr) > 1)
         return say(STATUS_USAGE, "choose one of --exec, --release and --reject");
-    if (w->command != NULL && (slice_is_blank(slice_from_text(w->command)) ||
-                               arg(a, "format") != NULL || w->cluster->json))
+    if (w->command != nullptr && (slice_is_blank(slice_from_text(w->command)) ||
+                                  arg(a, "format") != nullptr || w->cluster->json))
         return say(STATUS_USAGE, "--exec needs a command, and prints no records by itself");
     signal(SIGCHLD, SIG_DFL); /* if it is ignored, the command's status is lost */
     return printer_read(w->cluster, a, &w->printer);
@@ -493,7 +493,7 @@ int run_queue_consume(struct cluster *c, const struct args *a)
         status = cluster_topics(c, names, topics, &found);
     if (status != STATUS_DONE)
         return status;
-    reader_start(&w.reader, c, NULL, NULL);
+    reader_start(&w.reader, c, nullptr, nullptr);
     member_start(&w.member, c, &w.reader, slice_from_text(a->words.items[0]), names, topics);
     interrupts_catch();
     while (goes_on(&w) && printer_patience_ms(&w.printer, 1) > 0) {

@@ -89,7 +89,7 @@ static struct reader_part *find(const struct reader *r, struct slice topic, stru
         if (part->partition == partition &&
             (uuid_is_zero(id) ? slice_equal(part->topic, topic) : uuid_equal(part->topic_id, id)))
             return part;
-    return NULL;
+    return nullptr;
 }
 
 /* --- leaders --- */
@@ -103,7 +103,7 @@ static int leaders_take(struct reader *r, const struct metadata_response *m)
                                SLICE_ARG(topic->name));
         FOR_EACH (p, topic->partitions, topic->partitions_count) {
             struct reader_part *part = find(r, topic->name, (struct uuid){0}, p->partition_index);
-            if (part == NULL)
+            if (part == nullptr)
                 continue;
             part->is_former =
                 !uuid_is_zero(part->topic_id) && !uuid_equal(part->topic_id, topic->topic_id);
@@ -166,7 +166,7 @@ static bool is_aborted(struct aborted *a, struct slice batch, const struct batch
         map_put(&a->producers, MAP_KEY(a->left->producer_id), a);
     if (!batch_is_control(h))
         return batch_is_transactional(h) &&
-               map_find(&a->producers, MAP_KEY(h->producer_id)) != NULL;
+               map_find(&a->producers, MAP_KEY(h->producer_id)) != nullptr;
     if (batch_control_decode(batch, &marker) == 0 && marker.type == CONTROL_ABORT)
         map_remove(&a->producers, MAP_KEY(h->producer_id));
     return true;
@@ -294,7 +294,7 @@ static int answer_take(struct reader *r, struct channel *channel)
         FOR_EACH (p, out.responses[i].partitions, out.responses[i].partitions_count) {
             struct reader_part *part =
                 find(r, out.responses[i].topic, out.responses[i].topic_id, p->partition_index);
-            if (part != NULL && part->asked == part->position && !part->done && !r->stopped &&
+            if (part != nullptr && part->asked == part->position && !part->done && !r->stopped &&
                 status == STATUS_DONE)
                 status = part_take(r, part, p);
         }
@@ -308,7 +308,7 @@ static void fetch_send(struct reader *r, struct cluster_node *node)
 {
     struct arena arena;
     struct fetch_request in;
-    struct fetch_topic *topic = NULL;
+    struct fetch_topic *topic = nullptr;
     bool has_ids = true;
     arena_init(&arena, 0);
     fetch_request_init(&in);
@@ -320,7 +320,7 @@ static void fetch_send(struct reader *r, struct cluster_node *node)
     FOR_EACH (part, r->parts.items, r->parts.count) {
         if (part->leader != node->id || part->done || part->lost)
             continue;
-        if (topic == NULL || !slice_equal(topic->topic, part->topic)) {
+        if (topic == nullptr || !slice_equal(topic->topic, part->topic)) {
             topic = &in.topics[in.topics_count++];
             topic->topic = part->topic;
             topic->topic_id = part->topic_id;
@@ -356,7 +356,7 @@ static void ask_all(struct reader *r)
             continue;
         if (!cluster_stream(r->cluster, node))
             r->leaders_unknown = true;
-        else if (node->stream->api == NULL)
+        else if (node->stream->api == nullptr)
             fetch_send(r, node);
     }
 }
@@ -364,7 +364,7 @@ static void ask_all(struct reader *r)
 /* A broker answers a Fetch within FETCH_WAIT_MS, unless it has stopped. */
 static bool is_silent(const struct channel *stream)
 {
-    return stream != NULL && stream->api != NULL &&
+    return stream != nullptr && stream->api != nullptr &&
            clock_monotonic_ms() - stream->moved_ms > FETCH_WAIT_MS + SILENT_MS;
 }
 

@@ -27,10 +27,10 @@ static bool address_add(struct cluster *c, size_t index, struct buffer *urls, bo
     if (!config_peek(c, RESOURCE_BROKER, arena_printf(&c->arena, "%d", c->nodes.items[index].id),
                      SLICE("schema.registry.listener"), &found))
         return false;
-    if (found == NULL || found->value.size == 0 ||
+    if (found == nullptr || found->value.size == 0 ||
         !address_parse(found->value, ADDRESS_NEEDS_PORT, &a))
         return true;
-    bool secure = strcasecmp(a.name, "https") == 0, v6 = strchr(host, ':') != NULL;
+    bool secure = strcasecmp(a.name, "https") == 0, v6 = strchr(host, ':') != nullptr;
     *is_private = *is_private && (secure || is_one_of(host, "localhost,127.0.0.1,::1"));
     buffer_printf(urls, "%s://%s%s%s:%d,", secure ? "https" : "http", v6 ? "[" : "", host,
                   v6 ? "]" : "", a.port);
@@ -43,7 +43,7 @@ static int discover(struct cluster *c, bool *is_private)
     struct metadata_response m;
     struct buffer urls = {0};
     bool told = false;
-    int status = cluster_metadata(c, NULL, 0, &m);
+    int status = cluster_metadata(c, nullptr, 0, &m);
     *is_private = true;
     for (size_t i = 0; status == STATUS_DONE && i < c->nodes.count && (i < 3 || urls.size == 0);
          i++)
@@ -67,7 +67,7 @@ static int remote_open(struct schemas *r, struct settings *s, struct sr_remote_o
     if (settings_finish(s, sr_setting_is_known, &why) == 0)
         r->remote = sr_remote_new(s, options, &why);
     r->session = (struct sr_session){.client = sr_remote_client(r->remote), .arena = &r->arena};
-    return settings_say(r->remote != NULL ? 0 : -EINVAL, &why);
+    return settings_say(r->remote != nullptr ? 0 : -EINVAL, &why);
 }
 
 int schemas_open_by(struct schemas *r, struct settings *s)
@@ -84,18 +84,19 @@ int schemas_open(struct schemas *r, struct cluster *c, const struct args *a)
     bool inherits = sr_settings_inherit_login(s);
     int status = STATUS_DONE;
     *r = (struct schemas){0};
-    if (arg(a, "registry") != NULL)
+    if (arg(a, "registry") != nullptr)
         settings_put(s, SR_URL, arg(a, "registry"));
-    bool named = setting(s, SR_URL) != NULL;
-    inherits = inherits || (named && alone && arg(a, "user") != NULL);
+    bool named = setting(s, SR_URL) != nullptr;
+    inherits = inherits || (named && alone && arg(a, "user") != nullptr);
     if (alone && (!named || inherits))
         status = named ? cluster_prepare(c) : cluster_start(c);
     if (status == STATUS_DONE && !named)
         status = discover(c, &is_private);
     struct sr_remote_options options = {
-        .user = inherits || is_private ? c->rules.user : NULL,
+        .user = inherits || is_private ? c->rules.user : nullptr,
         .password = c->rules.password,
-        .inherits_tls = !named || (alone && (arg(a, "ca") != NULL || arg(a, "cert") != NULL))};
+        .inherits_tls =
+            !named || (alone && (arg(a, "ca") != nullptr || arg(a, "cert") != nullptr))};
     if (status == STATUS_DONE)
         status = remote_open(r, s, options);
     if (alone)
@@ -132,8 +133,8 @@ void subject_split(const char *text, struct slice *subject, int32_t *version)
     *version = SR_LATEST;
     const char *colon = strrchr(text + sr_context_of(*subject).size, ':');
     int64_t number = SR_LATEST;
-    if (colon == NULL || (strcmp(colon, ":latest") != 0 &&
-                          !slice_to_number(slice_from_text(colon + 1), 0, INT32_MAX, &number)))
+    if (colon == nullptr || (strcmp(colon, ":latest") != 0 &&
+                             !slice_to_number(slice_from_text(colon + 1), 0, INT32_MAX, &number)))
         return;
     subject->size = (size_t)(colon - text);
     *version = (int32_t)number;

@@ -17,7 +17,7 @@ struct tally {
 static struct slice step_text(struct arena *arena, const struct sr_step *step)
 {
     struct slice name = step->subject->name.size > 0 ? step->subject->name : SLICE("the registry");
-    if (step->version == NULL)
+    if (step->version == nullptr)
         return arena_printf(arena, "%s " SLICE_FMT, ACTIONS[step->action], SLICE_ARG(name));
     return arena_printf(arena, "%s " SLICE_FMT ", version %d, id %d", ACTIONS[step->action],
                         SLICE_ARG(name), step->version->version, step->version->id);
@@ -90,7 +90,7 @@ static struct slice context_of_url(struct arena *arena, const char *url)
 {
     static const char PATH[] = "/contexts/";
     const char *name = strstr(url, PATH);
-    name = name != NULL ? name + strlen(PATH) : "";
+    name = name != nullptr ? name + strlen(PATH) : "";
     name += strspn(name, ":.");
     int size = (int)strcspn(name, ":/, \t\r\n");
     return size > 0 ? arena_printf(arena, ":.%.*s:", size, name) : SLICE("");
@@ -144,9 +144,9 @@ int run_schema_import(struct cluster *c, const struct args *a)
     struct schemas from = {0}, to = {0};
     struct settings settings = {0};
     const char *path = arg(a, "source-config");
-    if (strstr(a->words.items[0], "/contexts/") != NULL)
+    if (strstr(a->words.items[0], "/contexts/") != nullptr)
         return say(STATUS_USAGE, "an import copies all contexts. Name the source without one");
-    int status = path != NULL ? settings_read(&settings, path) : STATUS_DONE;
+    int status = path != nullptr ? settings_read(&settings, path) : STATUS_DONE;
     settings_put(&settings, SR_URL, a->words.items[0]);
     if (status == STATUS_DONE)
         status = schemas_open_by(&from, &settings);
@@ -154,7 +154,7 @@ int run_schema_import(struct cluster *c, const struct args *a)
         status = schemas_open(&to, c, a);
     if (status == STATUS_DONE)
         status = import(&from.session, &to.session, setting(&c->settings, SR_URL),
-                        arg(a, "dry-run") != NULL, c->json);
+                        arg(a, "dry-run") != nullptr, c->json);
     schemas_close(&from);
     schemas_close(&to);
     properties_deinit(&settings.all);

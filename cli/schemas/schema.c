@@ -33,7 +33,7 @@ static int job_run(struct cluster *c, const struct args *a, int (*run)(struct jo
     if (a->command->words_min > 0 && j.subject.size == 0)
         return say(STATUS_USAGE, "the subject is empty");
     arena_init(&arena, 0);
-    if (arg(a, "version") != NULL && strcmp(arg(a, "version"), "latest") != 0)
+    if (arg(a, "version") != nullptr && strcmp(arg(a, "version"), "latest") != 0)
         status = arg_number(a, "version", 1, INT32_MAX, &version);
     j.version = (int32_t)version;
     if (status == STATUS_DONE && a->words.count == 2)
@@ -69,16 +69,16 @@ static void row_add(const struct job *j, struct table *t, const struct sr_versio
 
 static void rows_print(struct table *t)
 {
-    if (t->heads != NULL)
+    if (t->heads != nullptr)
         table_print(t);
 }
 
 static bool rows_add(const struct job *j, struct table *t, struct slice subject)
 {
-    bool deleted = arg(j->args, "deleted") != NULL;
+    bool deleted = arg(j->args, "deleted") != nullptr;
     size_t count = 1;
     const int32_t latest = SR_LATEST, *numbers = &latest;
-    if (deleted || arg(j->args, "all") != NULL)
+    if (deleted || arg(j->args, "all") != nullptr)
         numbers = sr_versions(j->s, subject, deleted, &count);
     FOR_EACH (number, numbers, count) {
         struct sr_version v;
@@ -89,20 +89,20 @@ static bool rows_add(const struct job *j, struct table *t, struct slice subject)
         v.deleted = !live;
         row_add(j, t, &v);
     }
-    return numbers != NULL;
+    return numbers != nullptr;
 }
 
 static int list(struct job *j)
 {
     struct table t = {0};
     size_t count;
-    const struct slice *names = sr_subjects(j->s, arg(j->args, "deleted") != NULL, &count);
-    int status = names != NULL ? STATUS_DONE : schemas_say(j->s, "cannot list the subjects");
+    const struct slice *names = sr_subjects(j->s, arg(j->args, "deleted") != nullptr, &count);
+    int status = names != nullptr ? STATUS_DONE : schemas_say(j->s, "cannot list the subjects");
     FOR_EACH (name, names, count) {
         if (status != STATUS_DONE ||
-            memmem(name->data, name->size, j->word, j->subject.size) == NULL)
+            memmem(name->data, name->size, j->word, j->subject.size) == nullptr)
             continue;
-        if (arg(j->args, "names") != NULL)
+        if (arg(j->args, "names") != nullptr)
             line_print(*name);
         else if (!rows_add(j, &t, *name) && j->s->code != NO_SUBJECT)
             status = schemas_say(j->s, "cannot read " SLICE_FMT, SLICE_ARG(*name));
@@ -121,9 +121,9 @@ static int get(struct job *j)
     const char *id = arg(j->args, "id");
     struct buffer b = {0};
     struct sr_version v;
-    if (id != NULL ? !sr_schema_get(j->s, slice_from_text(id), SLICE_NULL, &v)
-                   : !sr_version_get(j->s, j->subject, j->version, false, &v))
-        return schemas_say(j->s, "cannot get %s", id != NULL ? id : j->word);
+    if (id != nullptr ? !sr_schema_get(j->s, slice_from_text(id), SLICE_NULL, &v)
+                      : !sr_version_get(j->s, j->subject, j->version, false, &v))
+        return schemas_say(j->s, "cannot get %s", id != nullptr ? id : j->word);
     if (j->json)
         sr_version_write(&v, &b);
     else if (isatty(STDOUT_FILENO))
@@ -136,7 +136,7 @@ static int get(struct job *j)
 
 int run_schema_get(struct cluster *c, const struct args *a)
 {
-    if ((a->words.count > 0) == (arg(a, "id") != NULL))
+    if ((a->words.count > 0) == (arg(a, "id") != nullptr))
         return say(STATUS_USAGE, "name either a subject or --id");
     return job_run(c, a, get);
 }
@@ -148,12 +148,12 @@ static int references_read(struct job *j)
 {
     struct sr_reference *all = arena_need(j->s->arena, j->args->given.count * sizeof(*all));
     const char *text;
-    for (size_t at = 0, count = 0; (text = arg_next(j->args, "reference", &at)) != NULL;) {
+    for (size_t at = 0, count = 0; (text = arg_next(j->args, "reference", &at)) != nullptr;) {
         const char *equals = strchr(text, '=');
         struct sr_reference *r = &all[count++];
         struct sr_version found;
-        subject_split(equals != NULL ? equals + 1 : text, &r->subject, &r->version);
-        r->name = equals != NULL ? slice_of(text, (size_t)(equals - text)) : r->subject;
+        subject_split(equals != nullptr ? equals + 1 : text, &r->subject, &r->version);
+        r->name = equals != nullptr ? slice_of(text, (size_t)(equals - text)) : r->subject;
         if (r->name.size == 0 || r->subject.size == 0)
             return say(STATUS_USAGE, "\"%s\" is not a reference. Write it as NAME=SUBJECT", text);
         if (!sr_version_get(j->s, sr_referred(j->s->arena, j->subject, r), r->version, false,
@@ -168,7 +168,7 @@ static int references_read(struct job *j)
 
 static int register_file(struct job *j)
 {
-    const char *query = arg(j->args, "normalize") != NULL ? "?normalize=true" : "";
+    const char *query = arg(j->args, "normalize") != nullptr ? "?normalize=true" : "";
     struct sr_session *s = j->s;
     struct sr_version *v = &j->file;
     struct table t = {0};
@@ -178,7 +178,7 @@ static int register_file(struct job *j)
     const struct json *answer =
         sr_version_post(s, sr_path(s, "/subjects/", j->subject, "/versions%s", query), v);
     int32_t id = sr_number(answer, "id");
-    if (answer != NULL && id < 0)
+    if (answer != nullptr && id < 0)
         sr_fail(s, SR_UNUSABLE, "The answer has no id.");
     if (id < 0)
         return schemas_say(s, "cannot register %s", j->args->words.items[1]);
@@ -199,11 +199,11 @@ int run_schema_register(struct cluster *c, const struct args *a)
 
 static void verdict_print(const struct job *j, bool compatible, const struct json *messages)
 {
-    const struct json *first = messages != NULL ? messages->first : NULL;
+    const struct json *first = messages != nullptr ? messages->first : nullptr;
     struct buffer b = {0};
     if (!j->json) {
         puts(compatible ? "The schema is compatible." : "The schema is not compatible.");
-        for (const struct json *it = first; it != NULL; it = it->next)
+        for (const struct json *it = first; it != nullptr; it = it->next)
             line_print(it->text);
         return;
     }
@@ -212,7 +212,7 @@ static void verdict_print(const struct job *j, bool compatible, const struct jso
     json_key_bool(&b, "compatible", compatible);
     json_key(&b, "messages");
     json_open(&b, '[');
-    for (const struct json *it = first; it != NULL; it = it->next)
+    for (const struct json *it = first; it != nullptr; it = it->next)
         json_text(&b, it->text);
     json_close(&b, ']');
     json_end(&b);
@@ -227,17 +227,17 @@ static int check(struct job *j)
     if (status != STATUS_DONE)
         return status;
     /* A misspelled subject is compatible with everything. */
-    if (sr_versions(s, j->subject, false, &count) == NULL && s->code == NO_SUBJECT)
+    if (sr_versions(s, j->subject, false, &count) == nullptr && s->code == NO_SUBJECT)
         say(STATUS_DONE, "%s has no versions yet, so there is nothing to compare with", j->word);
     const char *path =
         sr_path(s, "/compatibility/subjects/", j->subject, "/versions%s%s?verbose=true%s",
-                version != NULL ? "/" : "", version != NULL ? version : "",
-                arg(j->args, "normalize") != NULL ? "&normalize=true" : "");
+                version != nullptr ? "/" : "", version != nullptr ? version : "",
+                arg(j->args, "normalize") != nullptr ? "&normalize=true" : "");
     const struct json *answer = sr_version_post(s, path, &j->file);
-    if (answer == NULL)
+    if (answer == nullptr)
         return schemas_say(s, "cannot check %s", j->args->words.items[1]);
     const struct json *verdict = json_get(answer, "is_compatible");
-    bool compatible = verdict != NULL && verdict->kind == JSON_TRUE;
+    bool compatible = verdict != nullptr && verdict->kind == JSON_TRUE;
     verdict_print(j, compatible, json_get(answer, "messages"));
     return compatible ? STATUS_DONE : STATUS_REFUSED;
 }
@@ -260,11 +260,11 @@ static const struct json *delete_ask(struct job *j, const char *query)
 
 static int delete_versions(struct job *j)
 {
-    bool permanent = arg(j->args, "permanent") != NULL;
+    bool permanent = arg(j->args, "permanent") != nullptr;
     char which[32] = "all versions";
     struct buffer b = {0};
     struct sr_version v;
-    if (arg(j->args, "version") != NULL) {
+    if (arg(j->args, "version") != nullptr) {
         if (!sr_version_get(j->s, j->subject, j->version, true, &v))
             return schemas_say(j->s, "cannot delete from %s", j->word);
         j->version = v.version;
@@ -276,9 +276,9 @@ static int delete_versions(struct job *j)
         return status;
     const struct json *answer = delete_ask(j, "");
     if (permanent &&
-        (answer != NULL || j->s->code == SUBJECT_DELETED || j->s->code == VERSION_DELETED))
+        (answer != nullptr || j->s->code == SUBJECT_DELETED || j->s->code == VERSION_DELETED))
         answer = delete_ask(j, "?permanent=true");
-    if (answer == NULL)
+    if (answer == nullptr)
         return schemas_say(j->s, "cannot delete %s of %s", which, j->word);
     if (!j->json) {
         line_print(arena_printf(j->s->arena, "Deleted %s of %s.", which, j->word));

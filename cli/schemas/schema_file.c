@@ -17,18 +17,18 @@ static const char *text_read(struct arena *arena, const char *path, struct slice
     *out = arena_copy(arena, buffer_slice(&text));
     buffer_deinit(&file);
     buffer_deinit(&text);
-    return error == NULL && slice_is_blank(*out) ? "it is empty" : error;
+    return error == nullptr && slice_is_blank(*out) ? "it is empty" : error;
 }
 
 static bool has_ending(const char *path, const char *ending)
 {
     const char *dot = strrchr(path, '.');
-    return dot != NULL && strcasecmp(dot, ending) == 0;
+    return dot != nullptr && strcasecmp(dot, ending) == 0;
 }
 
 static const char *type_by_name(const char *path)
 {
-    return has_ending(path, ".avsc") ? "AVRO" : has_ending(path, ".proto") ? "PROTOBUF" : NULL;
+    return has_ending(path, ".avsc") ? "AVRO" : has_ending(path, ".proto") ? "PROTOBUF" : nullptr;
 }
 
 /* Returns NULL for {"type": "string"} and the like, which both languages have. */
@@ -38,40 +38,40 @@ static const char *type_by_tree(const struct json *tree)
     if (tree->kind != JSON_MAP ||
         names_have(SLICE("record,enum,fixed,map,int,long,float,double,bytes"), type))
         return "AVRO";
-    for (const struct json *it = tree->first; it != NULL; it = it->next)
+    for (const struct json *it = tree->first; it != nullptr; it = it->next)
         if (names_have(SLICE("$schema,$id,$ref,properties,oneOf,anyOf,allOf"), it->key))
             return "JSON";
     if (names_have(SLICE("object,integer,number"), type))
         return "JSON";
-    return json_get(tree, "fields") != NULL ? "AVRO" : NULL;
+    return json_get(tree, "fields") != nullptr ? "AVRO" : nullptr;
 }
 
 int schema_file_read(struct arena *arena, const char *path, const char *type,
                      struct sr_version *out)
 {
     struct slice text;
-    const struct json *tree = NULL;
+    const struct json *tree = nullptr;
     int chosen = names_find_word("avro,protobuf,json", slice_from_text(type));
-    if (type != NULL && chosen < 0)
+    if (type != nullptr && chosen < 0)
         return say(STATUS_USAGE, "\"%s\" is not a type: use avro, protobuf or json", type);
     const char *error = text_read(arena, path, &text);
-    if (error != NULL)
+    if (error != nullptr)
         return say_unread(path, error);
-    type = type != NULL ? schema_type_name((enum schema_type)chosen) : type_by_name(path);
-    if (strchr("{[\"", slice_trim(text).data[0]) == NULL && !has_ending(path, ".json"))
-        type = type != NULL ? type : "PROTOBUF";
-    else if ((tree = json_read_strict(arena, text, SCHEMA_JSON_DEPTH_MAX, &(size_t){0})) == NULL)
+    type = type != nullptr ? schema_type_name((enum schema_type)chosen) : type_by_name(path);
+    if (strchr("{[\"", slice_trim(text).data[0]) == nullptr && !has_ending(path, ".json"))
+        type = type != nullptr ? type : "PROTOBUF";
+    else if ((tree = json_read_strict(arena, text, SCHEMA_JSON_DEPTH_MAX, &(size_t){0})) == nullptr)
         error = text_json(arena, text, &tree);
-    if (tree != NULL && type_by_tree(tree) == NULL && json_get(tree, "type") == NULL &&
+    if (tree != nullptr && type_by_tree(tree) == nullptr && json_get(tree, "type") == nullptr &&
         sr_version_read(arena, tree, out)) {
         out->type = chosen >= 0 ? slice_from_text(type) : out->type;
         out->version = out->id = -1;
         out->guid = SLICE_NULL;
         return STATUS_DONE;
     }
-    if (type == NULL && tree == NULL)
+    if (type == nullptr && tree == nullptr)
         return say_unread(path, error);
-    if (type == NULL && (type = type_by_tree(tree)) == NULL)
+    if (type == nullptr && (type = type_by_tree(tree)) == nullptr)
         return say(STATUS_USAGE, "%s may be Avro or JSON Schema. Add --type avro or --type json",
                    path);
     *out =

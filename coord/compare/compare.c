@@ -13,15 +13,15 @@ static const struct kind {
     const char *without; /* a word of --without that leaves it out, besides its name */
     bool ends;           /* it is not copied once the move is over */
 } KINDS[] = {
-    {"topics", topics_look, NULL, NULL, false},
-    {"lost", lost_look, NULL, NULL, false},
-    {"settings", settings_look, "Topics whose settings", NULL, true},
+    {"topics", topics_look, nullptr, nullptr, false},
+    {"lost", lost_look, nullptr, nullptr, false},
+    {"settings", settings_look, "Topics whose settings", nullptr, true},
     {"offsets", offsets_look, "Groups whose offsets", "groups", false},
     {"queues", queues_look, "Share groups that", "groups", true},
-    {"acls", acls_look, "ACLs that", NULL, true},
-    {"quotas", quotas_look, "Quotas that", NULL, true},
-    {"users", users_look, "SCRAM users who", NULL, true},
-    {"schemas", schemas_look, "Versions of schemas that", NULL, true},
+    {"acls", acls_look, "ACLs that", nullptr, true},
+    {"quotas", quotas_look, "Quotas that", nullptr, true},
+    {"users", users_look, "SCRAM users who", nullptr, true},
+    {"schemas", schemas_look, "Versions of schemas that", nullptr, true},
 };
 
 /* What is known of one kind after some rounds. */
@@ -68,7 +68,7 @@ bool compare_accepts_are_valid(struct slice list)
 static bool pattern_read(struct look *l, const struct scope *s, const char *key, struct regex **out)
 {
     struct slice text = scope_setting(s, key);
-    return slice_is_null(text) || regex_new(REGEX_RE2, text, out, NULL) == 0 ||
+    return slice_is_null(text) || regex_new(REGEX_RE2, text, out, nullptr) == 0 ||
            look_sees(l, AT_COPY, ERR_INVALID_REGULAR_EXPRESSION, "anything");
 }
 
@@ -80,7 +80,7 @@ static bool scope_read(struct look *l, struct scope *s)
         "anything");
     struct map named = {0};
     bool promoted = false, follows = false;
-    if (out == NULL || !look_sees(l, AT_COPY, out->error_code, "anything"))
+    if (out == nullptr || !look_sees(l, AT_COPY, out->error_code, "anything"))
         return false;
     if (out->mirrors_count != 1)
         return look_sees(l, AT_COPY, ERR_RESOURCE_NOT_FOUND, "anything");
@@ -88,7 +88,7 @@ static bool scope_read(struct look *l, struct scope *s)
     FOR_EACH (name, l->order->topics, l->order->topics_count)
         map_put(&named, *name, s);
     FOR_EACH (t, s->mirror->topics, s->mirror->topics_count) {
-        if (named.count == 0 || map_find(&named, t->name) != NULL)
+        if (named.count == 0 || map_find(&named, t->name) != nullptr)
             map_put(&s->topics, t->name, t);
         promoted = promoted || is_promoted(t);
         follows = follows || !(is_promoted(t) || slice_equals_text(t->state, "stopped"));
@@ -113,13 +113,13 @@ static void kind_look(const struct kind *kind, struct look *l)
 {
     struct slice without = scope_setting(l->scope, "without");
     if (names_have(without, slice_from_text(kind->name)) ||
-        (kind->without != NULL && names_have(without, slice_from_text(kind->without)))) {
+        (kind->without != nullptr && names_have(without, slice_from_text(kind->without)))) {
         look_note(l, "Not compared, because of --without: %s.", kind->name);
     } else if (kind->ends && l->scope->is_over) {
         look_note(l, "Not compared, because the move is over: %s.", kind->name);
     } else {
         kind->look(l);
-        if (kind->counted != NULL && l->compared > 0 && !l->failed)
+        if (kind->counted != nullptr && l->compared > 0 && !l->failed)
             look_note(l, "%s were compared: %lld.", kind->counted, (long long)l->compared);
     }
     arena_deinit(&l->answers);
@@ -132,7 +132,7 @@ static bool verdict_narrow(struct verdict *v, struct slice accepted)
     size_t kept = 0;
     bool waits = false;
     FOR_EACH (r, v->last.remarks.items, v->last.remarks.count) {
-        if (r->weight == MAY_PASS && v->was_complete && map_find(&v->open, r->name) == NULL)
+        if (r->weight == MAY_PASS && v->was_complete && map_find(&v->open, r->name) == nullptr)
             continue;
         map_put(&open, r->name, v);
         waits = waits || (r->weight == MAY_PASS && !compare_is_accepted(accepted, r->name));

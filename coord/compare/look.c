@@ -44,16 +44,16 @@ const void *look_try(struct look *l, struct compare_question q, int16_t *err)
 {
     void *out = arena_need(&l->answers, api_find(q.api_key)->response.struct_size);
     *err = (int16_t)l->order->ask(l->order->arg, &q, &l->answers, out);
-    return *err == ERR_NONE ? out : NULL;
+    return *err == ERR_NONE ? out : nullptr;
 }
 
 const void *look_ask(struct look *l, struct compare_question q, const char *what)
 {
     int16_t err;
     if (l->failed) /* each question to a silent broker takes seconds */
-        return NULL;
+        return nullptr;
     const void *out = look_try(l, q, &err);
-    return look_sees(l, q.side, err, what) ? out : NULL;
+    return look_sees(l, q.side, err, what) ? out : nullptr;
 }
 
 /* Millrace's Metadata also lists brokers that have just left. Not all sources have the other
@@ -67,10 +67,10 @@ const int32_t *look_brokers(struct look *l, enum compare_side side, int32_t *cou
     const struct metadata_response *m = look_ask(l, all, l->kind);
     int16_t err;
     *count = 0;
-    if (m == NULL)
-        return NULL;
+    if (m == nullptr)
+        return nullptr;
     const struct describe_cluster_response *live = look_try(l, living, &err);
-    bool knows = live != NULL && live->error_code == ERR_NONE;
+    bool knows = live != nullptr && live->error_code == ERR_NONE;
     *count = knows ? live->brokers_count : m->brokers_count;
     int32_t *ids = LOOK_ARRAY(l, int32_t, *count);
     for (int32_t i = 0; i < *count; i++)
@@ -99,18 +99,18 @@ bool begins_with_one_of(struct slice name, const char *list)
 
 bool scope_has_topic(const struct scope *s, struct slice name)
 {
-    if (s->excepted != NULL && regex_matches(s->excepted, name))
+    if (s->excepted != nullptr && regex_matches(s->excepted, name))
         return false;
     for (struct slice rest = scope_setting(s, "topics"), entry; slice_next(&rest, '|', &entry);)
         if (slice_equal(entry, name))
             return regex_matches(s->chosen, name);
     return !begins_with_one_of(name, MIRROR_PROVIDERS_TOPICS) &&
-           (s->chosen == NULL || regex_matches(s->chosen, name));
+           (s->chosen == nullptr || regex_matches(s->chosen, name));
 }
 
 bool scope_has_group(const struct scope *s, struct slice id)
 {
-    return s->groups == NULL || regex_matches(s->groups, id);
+    return s->groups == nullptr || regex_matches(s->groups, id);
 }
 
 bool is_promoted(const struct describe_mirrors_topic *topic)

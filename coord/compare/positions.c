@@ -26,13 +26,13 @@ static void position_note(struct positions *p, enum compare_side side, struct po
     struct slice name = LOOK_TEXT(p->look, SLICE_FMT ":" SLICE_FMT ":%d", SLICE_ARG(at.group),
                                   SLICE_ARG(at.topic->name), at.partition);
     struct position *known = map_find(&p->all, name);
-    if (known == NULL && side == AT_SOURCE && offset >= 0) {
+    if (known == nullptr && side == AT_SOURCE && offset >= 0) {
         known = arena_need(&p->look->answers, sizeof(*known));
         *known = (struct position){at.group, at.topic, at.partition, {-1, -1}};
         map_put(&p->all, name, known);
         map_put(&p->groups, at.group, p);
     }
-    if (known != NULL)
+    if (known != nullptr)
         known->offsets[side] = offset;
 }
 
@@ -56,14 +56,14 @@ static void committed_read(struct positions *p, enum compare_side side, int32_t 
     }
     const struct offset_fetch_response *out =
         look_ask(l, (struct compare_question){side, broker, API_OFFSET_FETCH, 9, &in}, "offsets");
-    if (out == NULL)
+    if (out == nullptr)
         return;
     FOR_EACH (g, out->groups, out->groups_count) {
         if (!sees_group(l, side, g->error_code, g->group_id))
             continue;
         FOR_EACH (t, g->topics, g->topics_count) {
             struct position at = {g->group_id, .topic = map_find(&l->scope->topics, t->name)};
-            FOR_EACH (it, t->partitions, at.topic != NULL ? t->partitions_count : 0) {
+            FOR_EACH (it, t->partitions, at.topic != nullptr ? t->partitions_count : 0) {
                 at.partition = it->partition_index;
                 if (sees_group(l, side, it->error_code, g->group_id))
                     position_note(p, side, at, it->committed_offset);
@@ -83,14 +83,14 @@ static void starts_read(struct positions *p, enum compare_side side, int32_t bro
     const struct describe_share_group_offsets_response *out = look_ask(
         l, (struct compare_question){side, broker, API_DESCRIBE_SHARE_GROUP_OFFSETS, 0, &in},
         "queues");
-    if (out == NULL)
+    if (out == nullptr)
         return;
     FOR_EACH (g, out->groups, out->groups_count) {
         if (!sees_group(l, side, g->error_code, g->group_id))
             continue;
         FOR_EACH (t, g->topics, g->topics_count) {
             struct position at = {g->group_id, .topic = map_find(&l->scope->topics, t->topic_name)};
-            FOR_EACH (it, t->partitions, at.topic != NULL ? t->partitions_count : 0) {
+            FOR_EACH (it, t->partitions, at.topic != nullptr ? t->partitions_count : 0) {
                 at.partition = it->partition_index;
                 if (sees_group(l, side, it->error_code, g->group_id))
                     position_note(p, side, at, it->start_offset);
@@ -111,14 +111,14 @@ static void side_read(struct positions *p, enum compare_side side, bool shares)
     FOR_EACH (broker, brokers, brokers_count) {
         const struct list_groups_response *out = look_ask(
             l, (struct compare_question){side, *broker, API_LIST_GROUPS, 4, &in}, "the groups");
-        if (out == NULL || !look_sees(l, side, out->error_code, "the groups"))
+        if (out == nullptr || !look_sees(l, side, out->error_code, "the groups"))
             return;
         struct slice *ids = LOOK_ARRAY(l, struct slice, out->groups_count);
         int32_t count = 0;
         FOR_EACH (g, out->groups, out->groups_count) {
             if (slice_equals_text(g->protocol_type, "share") != shares ||
                 !scope_has_group(l->scope, g->group_id) ||
-                (side == AT_COPY && map_find(&p->groups, g->group_id) == NULL))
+                (side == AT_COPY && map_find(&p->groups, g->group_id) == nullptr))
                 continue;
             ids[count++] = g->group_id;
             if (side == AT_COPY &&
@@ -137,7 +137,7 @@ static bool is_copied(struct look *l, struct slice name, const struct position *
     int64_t now = at->offsets[AT_SOURCE], here = at->offsets[AT_COPY];
     bool known = at->partition >= 0 && at->partition < at->topic->partitions_count;
     int64_t end = known ? at->topic->partitions[at->partition].end : -1;
-    if (map_find(l->firsts, name) == NULL)
+    if (map_find(l->firsts, name) == nullptr)
         map_put(l->firsts, name, (void *)((uintptr_t)now + 1));
     int64_t first = (int64_t)((uintptr_t)map_find(l->firsts, name) - 1);
     if (here < 0 || is_promoted(at->topic))
@@ -158,14 +158,14 @@ static void positions_look(struct look *l, bool shares)
         if (is_copied(l, entry->key, at))
             continue;
         struct slice ours = here < 0 ? SLICE("none") : LOOK_TEXT(l, "%lld", (long long)here);
-        bool reads_here = l->order->offsets_are_fresh || map_find(&p.moved, at->group) != NULL;
+        bool reads_here = l->order->offsets_are_fresh || map_find(&p.moved, at->group) != nullptr;
         if (here < there || !reads_here)
             look_differs(l, MAY_PASS, entry->key,
                          "Group " SLICE_FMT " has %soffset %lld of topic " SLICE_FMT
                          ", partition %d, at the source, and " SLICE_FMT " here.",
                          SLICE_ARG(at->group), shares ? "start " : "", (long long)there,
                          SLICE_ARG(at->topic->name), at->partition, SLICE_ARG(ours));
-        else if (map_put(&ahead, at->group, l) == NULL)
+        else if (map_put(&ahead, at->group, l) == nullptr)
             look_note(l, "Group " SLICE_FMT " is further on here than at the source.",
                       SLICE_ARG(at->group));
     }

@@ -24,7 +24,7 @@ static void facts_look(struct look *l, facts_read *read, enum weight missing, en
         l->compared = (int64_t)source.count;
         MAP_FOR_EACH (entry, &source) {
             const struct fact *theirs = entry->value, *ours = map_remove(&here, entry->key);
-            if (ours == NULL)
+            if (ours == nullptr)
                 look_differs(l, missing, entry->key, SLICE_FMT " is missing here.",
                              SLICE_ARG(theirs->subject));
             else if (!slice_equal(theirs->value, ours->value))
@@ -50,7 +50,7 @@ static bool is_for_others(const struct scope *s, const struct describe_acls_reso
     if (r->resource_type == ACL_GROUP)
         return !scope_has_group(s, r->resource_name);
     return r->resource_type == ACL_TOPIC && !scope_has_topic(s, r->resource_name) &&
-           map_find(&s->topics, r->resource_name) == NULL;
+           map_find(&s->topics, r->resource_name) == nullptr;
 }
 
 static void acl_add(struct look *l, struct map *facts, const struct describe_acls_resource *r,
@@ -79,11 +79,11 @@ static bool acls_read(struct look *l, enum compare_side side, struct map *facts)
                                        .permission_type = ACL_ANY_PERMISSION};
     const struct describe_acls_response *out = look_ask(
         l, (struct compare_question){side, COMPARE_ANY_BROKER, API_DESCRIBE_ACLS, 3, &in}, "ACLs");
-    if (out != NULL && out->error_code == ERR_SECURITY_DISABLED) {
+    if (out != nullptr && out->error_code == ERR_SECURITY_DISABLED) {
         look_note(l, "%s checks no ACLs.", side == AT_SOURCE ? "The source" : "This cluster");
         return side == AT_COPY;
     }
-    if (out == NULL || !look_sees(l, side, out->error_code, "ACLs"))
+    if (out == nullptr || !look_sees(l, side, out->error_code, "ACLs"))
         return false;
     FOR_EACH (r, out->resources, out->resources_count)
         if (!is_for_others(l->scope, r))
@@ -120,7 +120,7 @@ static bool quotas_read(struct look *l, enum compare_side side, struct map *fact
     const struct describe_client_quotas_response *out = look_ask(
         l, (struct compare_question){side, COMPARE_ANY_BROKER, API_DESCRIBE_CLIENT_QUOTAS, 1, &in},
         "quotas");
-    if (out == NULL || !look_sees(l, side, out->error_code, "quotas"))
+    if (out == nullptr || !look_sees(l, side, out->error_code, "quotas"))
         return false;
     FOR_EACH (entry, out->entries, out->entries_count) {
         struct slice entity = entity_name(l, entry);
@@ -151,12 +151,12 @@ static bool users_read(struct look *l, enum compare_side side, struct map *facts
         return false;
     }
     const struct describe_user_scram_credentials_response *out = look_ask(l, q, "SCRAM users");
-    if (out != NULL && out->error_code == ERR_CLUSTER_AUTHORIZATION_FAILED &&
+    if (out != nullptr && out->error_code == ERR_CLUSTER_AUTHORIZATION_FAILED &&
         names_have(scope_setting(l->scope, "without"), SLICE("acls"))) {
         look_note(l, "Not compared, because they need the same right as ACLs: users.");
         return false;
     }
-    if (out == NULL || !look_sees(l, side, out->error_code, "SCRAM users"))
+    if (out == nullptr || !look_sees(l, side, out->error_code, "SCRAM users"))
         return false;
     FOR_EACH (u, out->results, out->results_count) {
         if (slice_equal(u->user, l->order->user) || u->error_code == ERR_RESOURCE_NOT_FOUND ||

@@ -77,9 +77,9 @@ static const struct mirror_facts_page *pages_ask(struct survey *s, enum compare_
     struct mirror_facts_request in = {.paths = s->paths.items + at, .paths_count = (int32_t)*count};
     const struct mirror_facts_response *out = look_ask(
         l, (struct compare_question){side, COMPARE_ANY_BROKER, API_MIRROR_FACTS, 0, &in}, WHAT);
-    if (out == NULL || !look_sees(l, side, out->error_code, WHAT) ||
+    if (out == nullptr || !look_sees(l, side, out->error_code, WHAT) ||
         !look_sees(l, side, out->pages_count > 0 ? ERR_NONE : ERR_UNSUPPORTED_VERSION, WHAT))
-        return NULL;
+        return nullptr;
     *count = MIN(*count, (size_t)out->pages_count);
     return out->pages;
 }
@@ -92,13 +92,13 @@ static const struct json *page_read(struct look *l, const struct mirror_facts_pa
     const struct json *body = json_read(&l->answers, page->body) ?: &NOTHING;
     int status = page->status;
     if (status == 200)
-        return body->kind == kind ? body : NULL;
+        return body->kind == kind ? body : nullptr;
     if (need == MAY_BE_GONE && status == 404 && member(body, "error_code")->text.size == 5)
         return &NOTHING;
     if (need == MAY_LACK_ROUTE && (status == 404 || status == 405 || status == 501))
         return &NOTHING;
     l->failed = l->failed || status == 429 || status >= 500;
-    return NULL;
+    return nullptr;
 }
 
 /* Returns the answer to each path, or NULL after a remark. */
@@ -106,11 +106,11 @@ static const struct json **answers_get(struct survey *s, enum compare_side side,
                                        enum json_kind kind, enum need need)
 {
     const struct json **all = LOOK_ARRAY(s->l, const struct json *, s->paths.count);
-    const struct mirror_facts_page *page = NULL;
+    const struct mirror_facts_page *page = nullptr;
     for (size_t at = 0, left = 0; at < s->paths.count; at++, left--, page++) {
-        if (left == 0 && (page = pages_ask(s, side, at, &left)) == NULL)
-            return NULL;
-        if ((all[at] = page_read(s->l, page, kind, need)) != NULL)
+        if (left == 0 && (page = pages_ask(s, side, at, &left)) == nullptr)
+            return nullptr;
+        if ((all[at] = page_read(s->l, page, kind, need)) != nullptr)
             continue;
         struct slice why =
             page->status == 0
@@ -121,7 +121,7 @@ static const struct json **answers_get(struct survey *s, enum compare_side side,
                             page->status == 200 ? ", but in another form" : "");
         look_differs(s->l, IS_LASTING, SLICE("unseen"),
                      "Could not compare " WHAT ": " SLICE_FMT ".", SLICE_ARG(why));
-        return NULL;
+        return nullptr;
     }
     return all;
 }
@@ -130,23 +130,23 @@ static bool both_get(struct survey *s, enum json_kind kind, enum need need,
                      const struct json **out[2])
 {
     out[AT_SOURCE] = answers_get(s, AT_SOURCE, kind, need);
-    out[AT_COPY] = out[AT_SOURCE] != NULL ? answers_get(s, AT_COPY, kind, need) : NULL;
+    out[AT_COPY] = out[AT_SOURCE] != nullptr ? answers_get(s, AT_COPY, kind, need) : nullptr;
     vec_clear(&s->paths);
-    return out[AT_COPY] != NULL;
+    return out[AT_COPY] != nullptr;
 }
 
 static const struct json *list_get(struct survey *s, enum compare_side side, enum need need)
 {
     const struct json **all = answers_get(s, side, JSON_LIST, need);
     vec_clear(&s->paths);
-    return all != NULL ? *all : NULL;
+    return all != nullptr ? *all : nullptr;
 }
 
 /* --- Names --- */
 
 static void name_add(struct survey *s, struct slice name)
 {
-    if (map_find(&s->names, name) == NULL)
+    if (map_find(&s->names, name) == nullptr)
         map_put(&s->names, name, arena_need(&s->l->texts, sizeof(struct name)));
 }
 
@@ -155,14 +155,15 @@ static bool subjects_list(struct survey *s, enum compare_side side, struct slice
 {
     struct map found = {0};
     const struct json *list = &NOTHING;
-    for (size_t known = SIZE_MAX; list != NULL && known != found.count;) {
+    for (size_t known = SIZE_MAX; list != nullptr && known != found.count;) {
         known = found.count;
         path_add(
             s, prefix.size > 0 ? "/subjects?deleted=true&subjectPrefix=" : "/subjects?deleted=true",
             prefix, LOOK_TEXT(s->l, "&offset=%zu", known));
         bool fits = known <= SUBJECTS_MAX || look_sees(s->l, side, ERR_MESSAGE_TOO_LARGE, WHAT);
-        list = fits ? list_get(s, side, NEEDED) : NULL;
-        for (const struct json *it = list != NULL ? list->first : NULL; it != NULL; it = it->next)
+        list = fits ? list_get(s, side, NEEDED) : nullptr;
+        for (const struct json *it = list != nullptr ? list->first : nullptr; it != nullptr;
+             it = it->next)
             map_put(&found, it->text, s);
     }
     MAP_FOR_EACH (entry, &found) {
@@ -172,7 +173,7 @@ static bool subjects_list(struct survey *s, enum compare_side side, struct slice
         name_add(s, entry->key);
     }
     map_deinit(&found);
-    return list != NULL;
+    return list != nullptr;
 }
 
 static bool names_list(struct survey *s, enum compare_side side)
@@ -181,19 +182,19 @@ static bool names_list(struct survey *s, enum compare_side side)
         return false;
     vec_push(&s->paths, SLICE("/contexts"));
     const struct json *contexts = list_get(s, side, MAY_LACK_ROUTE);
-    for (const struct json *it = contexts != NULL ? contexts->first : NULL; it != NULL;
+    for (const struct json *it = contexts != nullptr ? contexts->first : nullptr; it != nullptr;
          it = it->next)
         if (it->text.size > 1 &&
             !subjects_list(s, side, LOOK_TEXT(s->l, ":" SLICE_FMT ":", SLICE_ARG(it->text))))
             return false;
-    return contexts != NULL;
+    return contexts != nullptr;
 }
 
 /* --- Settings --- */
 
 static bool has_content(const struct json *value)
 {
-    for (const struct json *it = value->first; it != NULL; it = it->next)
+    for (const struct json *it = value->first; it != nullptr; it = it->next)
         if (has_content(it))
             return true;
     return value->text.size > 0;
@@ -241,7 +242,7 @@ static bool settings_compare(struct survey *s, const struct slice *names, size_t
             size_t at = 2 * i + (which == MODE);
             setting_compare(s, names[i], which, (const struct json *[]){all[0][at], all[1][at]});
         }
-        for (const struct json *it = all[AT_SOURCE][2 * i]->first; it != NULL; it = it->next)
+        for (const struct json *it = all[AT_SOURCE][2 * i]->first; it != nullptr; it = it->next)
             if (names_have(SLICE(OTHER_SETTINGS), it->key) && has_content(it))
                 look_differs(s->l, IS_LASTING,
                              LOOK_TEXT(s->l, SLICE_FMT ":" SLICE_FMT, SLICE_ARG(names[i]),
@@ -258,9 +259,9 @@ static bool settings_compare(struct survey *s, const struct slice *names, size_t
 /* Whether `b` has all that `a` has. Order and empty members do not count. */
 static bool is_within(const struct json *a, const struct json *b)
 {
-    for (const struct json *x = a->first; x != NULL; x = x->next) {
+    for (const struct json *x = a->first; x != nullptr; x = x->next) {
         bool found = !has_content(x);
-        for (const struct json *y = b->first; y != NULL && !found; y = y->next)
+        for (const struct json *y = b->first; y != nullptr && !found; y = y->next)
             found = slice_equal(x->key, y->key) && is_within(x, y);
         if (!found)
             return false;
@@ -280,8 +281,8 @@ static struct slice printed(struct look *l, const struct json *version)
     struct schema_source source = {.text = member(version, "schema")->text, .is_stored = true};
     struct buffer b = {0};
     struct schema *parsed =
-        schema_type_read(type_of(version), &source.type) ? schema_parse(&source, &b) : NULL;
-    if (parsed != NULL) {
+        schema_type_read(type_of(version), &source.type) ? schema_parse(&source, &b) : nullptr;
+    if (parsed != nullptr) {
         schema_print(parsed, SCHEMA_PRINTED, &b);
         source.text = arena_copy(&l->answers, buffer_slice(&b));
     }
@@ -305,7 +306,8 @@ static const char *field_differing(struct look *l, const struct json *there,
         !slice_equal(printed(l, there), printed(l, here)))
         return "schema";
     struct slice guid = member(there, "guid")->text;
-    return guid.size > 0 && !slice_equal_any_case(guid, member(here, "guid")->text) ? "guid" : NULL;
+    return guid.size > 0 && !slice_equal_any_case(guid, member(here, "guid")->text) ? "guid"
+                                                                                    : nullptr;
 }
 
 static bool numbers_get(struct survey *s, const struct slice *names, size_t count, bool live,
@@ -318,7 +320,7 @@ static bool numbers_get(struct survey *s, const struct slice *names, size_t coun
     if (!both_get(s, JSON_LIST, MAY_BE_GONE, lists))
         return false;
     for (size_t i = 0; i < 2 * count; i++)
-        for (const struct json *it = lists[i % 2][i / 2]->first; it != NULL; it = it->next) {
+        for (const struct json *it = lists[i % 2][i / 2]->first; it != nullptr; it = it->next) {
             struct slice key = LOOK_TEXT(s->l, SLICE_FMT ":" SLICE_FMT, SLICE_ARG(names[i / 2]),
                                          SLICE_ARG(it->text));
             struct version *v = map_find(versions, key) ?: LOOK_ARRAY(s->l, struct version, 1);
@@ -350,7 +352,7 @@ static bool versions_compare(struct survey *s, const struct map *versions)
                          " is %s at the source, and %s here.",
                          SLICE_ARG(v->number), SLICE_ARG(v->subject), STATES[v->states[AT_SOURCE]],
                          STATES[v->states[AT_COPY]]);
-        else if (field != NULL)
+        else if (field != nullptr)
             look_differs(s->l, MAY_PASS, entry->key,
                          "Version " SLICE_FMT " of subject " SLICE_FMT " differs in \"%s\".",
                          SLICE_ARG(v->number), SLICE_ARG(v->subject), field);
@@ -366,7 +368,7 @@ static bool some_compare(struct survey *s, struct map_entry **next)
     struct slice names[SUBJECTS_AT_ONCE], subjects[SUBJECTS_AT_ONCE];
     size_t count = 0, subjects_count = 0;
     struct map versions = {0};
-    for (; *next != NULL && count < SUBJECTS_AT_ONCE; *next = map_next(&s->names, *next)) {
+    for (; *next != nullptr && count < SUBJECTS_AT_ONCE; *next = map_next(&s->names, *next)) {
         names[count++] = (*next)->key;
         if (subject_plain((*next)->key).size > 0)
             subjects[subjects_count++] = (*next)->key;
@@ -386,7 +388,7 @@ static bool source_has_registry(struct look *l)
         return false;
     const struct metadata_response *m = look_ask(
         l, (struct compare_question){AT_SOURCE, COMPARE_ANY_BROKER, API_METADATA, 12, &in}, WHAT);
-    return m != NULL && m->schemas_stamp > 0;
+    return m != nullptr && m->schemas_stamp > 0;
 }
 
 void schemas_look(struct look *l)
@@ -396,7 +398,7 @@ void schemas_look(struct look *l)
         return;
     name_add(&s, SLICE(""));
     bool seen = names_list(&s, AT_SOURCE) && names_list(&s, AT_COPY);
-    for (struct map_entry *next = map_next(&s.names, NULL); seen && next != NULL;)
+    for (struct map_entry *next = map_next(&s.names, nullptr); seen && next != nullptr;)
         seen = some_compare(&s, &next);
     map_deinit(&s.names);
     vec_deinit(&s.paths);

@@ -32,7 +32,7 @@ static const struct describe_configs_config *find(const struct describe_configs_
     FOR_EACH (it, r->configs, r->configs_count)
         if (slice_equal(it->name, name))
             return it;
-    return NULL;
+    return nullptr;
 }
 
 /* Brokers write a fraction in several ways, such as 1.0E-4 and 0.0001. */
@@ -40,20 +40,20 @@ static bool are_equal(struct look *l, struct slice name, struct slice a, struct 
 {
     if (!slice_equals_text(name, "min.cleanable.dirty.ratio"))
         return slice_equal(a, b);
-    return strtod((const char *)LOOK_TEXT(l, SLICE_FMT, SLICE_ARG(a)).data, NULL) ==
-           strtod((const char *)LOOK_TEXT(l, SLICE_FMT, SLICE_ARG(b)).data, NULL);
+    return strtod((const char *)LOOK_TEXT(l, SLICE_FMT, SLICE_ARG(a)).data, nullptr) ==
+           strtod((const char *)LOOK_TEXT(l, SLICE_FMT, SLICE_ARG(b)).data, nullptr);
 }
 
 static void value_judge(struct look *l, const char *owner, struct describe_configs_config theirs,
                         const struct describe_configs_result *here)
 {
     const struct describe_configs_config *ours = find(here, theirs.name);
-    if (ours == NULL && (theirs.config_source == CONFIG_SOURCE_TOPIC ||
-                         theirs.config_source == CONFIG_SOURCE_GROUP))
+    if (ours == nullptr && (theirs.config_source == CONFIG_SOURCE_TOPIC ||
+                            theirs.config_source == CONFIG_SOURCE_GROUP))
         look_note(l, "%s " SLICE_FMT " has " SLICE_FMT "=" SLICE_FMT ", which does not exist here.",
                   owner, SLICE_ARG(here->resource_name), SLICE_ARG(theirs.name),
                   SLICE_ARG(theirs.value));
-    else if (ours != NULL && !are_equal(l, theirs.name, theirs.value, ours->value))
+    else if (ours != nullptr && !are_equal(l, theirs.name, theirs.value, ours->value))
         look_differs(l, MAY_PASS,
                      LOOK_TEXT(l, SLICE_FMT ":" SLICE_FMT, SLICE_ARG(here->resource_name),
                                SLICE_ARG(theirs.name)),
@@ -67,10 +67,10 @@ static const struct describe_configs_result *result_of(struct look *l, enum comp
                                                        const struct describe_configs_response *out,
                                                        struct slice name)
 {
-    const struct describe_configs_result *found = NULL;
+    const struct describe_configs_result *found = nullptr;
     FOR_EACH (r, out->results, out->results_count)
         found = slice_equal(r->resource_name, name) ? r : found;
-    int16_t err = found != NULL ? found->error_code : ERR_UNKNOWN_SERVER_ERROR;
+    int16_t err = found != nullptr ? found->error_code : ERR_UNKNOWN_SERVER_ERROR;
     if (err == ERR_UNKNOWN_TOPIC_OR_PARTITION)
         look_differs(l, IS_LASTING, name, "Topic " SLICE_FMT " is missing %s.", SLICE_ARG(name),
                      side == AT_SOURCE ? "at the source" : "here");
@@ -78,23 +78,23 @@ static const struct describe_configs_result *result_of(struct look *l, enum comp
         (void)look_sees(
             l, side, err,
             (const char *)LOOK_TEXT(l, "the settings of " SLICE_FMT, SLICE_ARG(name)).data);
-    return err == ERR_NONE ? found : NULL;
+    return err == ERR_NONE ? found : nullptr;
 }
 
 /* It empties the arena of the answers, so that memory does not grow with the names. */
 static void resources_look(struct look *l, int8_t type, const struct map *names,
                            settings_judge *judge)
 {
-    for (struct map_entry *next = map_next(names, NULL); next != NULL;) {
+    for (struct map_entry *next = map_next(names, nullptr); next != nullptr;) {
         struct describe_configs_resource some[AT_ONCE];
         struct describe_configs_request in = {.resources = some};
         const struct describe_configs_response *out[2];
-        for (; next != NULL && in.resources_count < AT_ONCE; next = map_next(names, next))
+        for (; next != nullptr && in.resources_count < AT_ONCE; next = map_next(names, next))
             some[in.resources_count++] =
                 (struct describe_configs_resource){type, next->key, .configuration_keys_count = -1};
         for (enum compare_side side = AT_SOURCE; side <= AT_COPY; side++) {
             struct compare_question q = {side, COMPARE_ANY_BROKER, API_DESCRIBE_CONFIGS, 4, &in};
-            if ((out[side] = look_ask(l, q, "the settings")) == NULL)
+            if ((out[side] = look_ask(l, q, "the settings")) == nullptr)
                 return;
         }
         FOR_EACH (it, some, in.resources_count) {
@@ -102,7 +102,7 @@ static void resources_look(struct look *l, int8_t type, const struct map *names,
                                                                      it->resource_name),
                                                  *here = result_of(l, AT_COPY, out[AT_COPY],
                                                                    it->resource_name);
-            if (source != NULL && here != NULL)
+            if (source != nullptr && here != nullptr)
                 judge(l, source, here);
         }
         arena_deinit(&l->answers);
@@ -128,7 +128,7 @@ static void topic_judge(struct look *l, const struct describe_configs_result *so
             value_judge(l, "Topic", *it, here);
             continue;
         }
-        FOR_EACH (name, limits, find(source, limits[0]) == NULL ? 2 : 0) /* before Kafka 3.6 */
+        FOR_EACH (name, limits, find(source, limits[0]) == nullptr ? 2 : 0) /* before Kafka 3.6 */
             value_judge(l, "Topic", (struct describe_configs_config){*name, .value = it->value},
                         here);
     }
@@ -153,7 +153,7 @@ static void group_judge(struct look *l, const struct describe_configs_result *so
     FOR_EACH (it, source->configs, source->configs_count) {
         const struct describe_configs_config *ours = find(here, it->name);
         if (it->config_source == CONFIG_SOURCE_GROUP ||
-            (ours != NULL && ours->config_source == CONFIG_SOURCE_GROUP))
+            (ours != nullptr && ours->config_source == CONFIG_SOURCE_GROUP))
             value_judge(l, "Group", *it, here);
     }
 }
@@ -166,7 +166,7 @@ void group_settings_look(struct look *l, struct map *groups)
     struct compare_question q = {AT_SOURCE, COMPARE_ANY_BROKER, API_LIST_CONFIG_RESOURCES, 1, &in};
     int16_t err;
     const struct list_config_resources_response *out = look_try(l, q, &err);
-    err = out != NULL ? out->error_code : err;
+    err = out != nullptr ? out->error_code : err;
     if (err == ERR_NONE) { /* the others have none, and so need no right to read them */
         map_deinit(groups);
         *groups = (struct map){0};
@@ -188,31 +188,32 @@ static const struct describe_configs_result *broker_read(struct look *l, enum co
     int32_t count;
     const int32_t *ids = look_brokers(l, side, &count);
     if (count <= 0)
-        return NULL;
+        return nullptr;
     struct describe_configs_resource one = {OF_BROKER, LOOK_TEXT(l, "%d", ids[0]),
                                             .configuration_keys_count = -1};
     struct describe_configs_request in = {.resources = &one, .resources_count = 1};
     const struct describe_configs_response *out =
         look_ask(l, (struct compare_question){side, ids[0], API_DESCRIBE_CONFIGS, 4, &in}, l->kind);
-    if (out == NULL)
-        return NULL;
+    if (out == nullptr)
+        return nullptr;
     int16_t err = out->results_count == 1 ? out->results->error_code : ERR_UNKNOWN_SERVER_ERROR;
-    return look_sees(l, side, err, l->kind) ? out->results : NULL;
+    return look_sees(l, side, err, l->kind) ? out->results : nullptr;
 }
 
 /* Kafka hides the values of its authorizer's settings, but names those that are set. */
 void brokers_look(struct look *l)
 {
     const struct describe_configs_result *source = broker_read(l, AT_SOURCE);
-    const struct describe_configs_result *here = source != NULL ? broker_read(l, AT_COPY) : NULL;
-    if (here == NULL)
+    const struct describe_configs_result *here =
+        source != nullptr ? broker_read(l, AT_COPY) : nullptr;
+    if (here == nullptr)
         return;
     FOR_EACH (it, source->configs, source->configs_count) {
         const struct describe_configs_config *ours = find(here, it->name);
-        struct slice own = ours != NULL && ours->value.size > 0 ? ours->value : SLICE("not set");
+        struct slice own = ours != nullptr && ours->value.size > 0 ? ours->value : SLICE("not set");
         bool is_set = it->config_source != CONFIG_SOURCE_DEFAULT;
         if (!begins_with_one_of(it->name, CLIENTS_NOTICE) ||
-            (!is_set && (ours == NULL || ours->config_source == CONFIG_SOURCE_DEFAULT)))
+            (!is_set && (ours == nullptr || ours->config_source == CONFIG_SOURCE_DEFAULT)))
             continue;
         if (slice_is_null(it->value) && is_set)
             look_note(l,

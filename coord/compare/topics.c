@@ -9,15 +9,15 @@ void topics_look(struct look *l)
         look_ask(l, (struct compare_question){AT_SOURCE, COMPARE_ANY_BROKER, API_METADATA, 12, &in},
                  "the topics");
     int left_out = 0;
-    if (m == NULL)
+    if (m == nullptr)
         return;
     FOR_EACH (t, m->topics, m->topics_count) {
         const struct describe_mirrors_topic *copy = map_find(&l->scope->topics, t->name);
-        if (copy != NULL && !is_promoted(copy) && copy->count != t->partitions_count)
+        if (copy != nullptr && !is_promoted(copy) && copy->count != t->partitions_count)
             look_differs(l, MAY_PASS, t->name,
                          "Topic " SLICE_FMT " has %d partitions at the source, and %d here.",
                          SLICE_ARG(t->name), t->partitions_count, copy->count);
-        if (copy != NULL || l->order->topics_count > 0 || t->is_internal ||
+        if (copy != nullptr || l->order->topics_count > 0 || t->is_internal ||
             topic_name_is_internal(t->name))
             continue;
         if (scope_has_topic(l->scope, t->name))

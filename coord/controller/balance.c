@@ -24,7 +24,7 @@ struct load *balance_load(struct balance *b, int32_t node_id)
         if (l->node_id == node_id)
             return l;
     }
-    return NULL;
+    return nullptr;
 }
 
 bool balance_will_have(const struct image_partition *p, int32_t node_id)
@@ -87,7 +87,7 @@ static void sizes_take(struct balance *b, const struct balance_sizes *sizes)
             const struct balance_size *s = &sizes->list.items[i];
             if (!uuid_equal(s->topic_id, topic->id))
                 break;
-            if (image_find_partition(topic, s->partition) != NULL)
+            if (image_find_partition(topic, s->partition) != nullptr)
                 at[s->partition] = MAX(at[s->partition], s->bytes);
         }
         at += topic->partitions_count;
@@ -96,15 +96,15 @@ static void sizes_take(struct balance *b, const struct balance_sizes *sizes)
 
 int64_t balance_size_of(const struct balance *b, int32_t topic, int32_t index)
 {
-    return b->bytes != NULL ? b->of_topic[topic][index] : 0;
+    return b->bytes != nullptr ? b->of_topic[topic][index] : 0;
 }
 
 static const struct balance_room *room_find(const struct balance *b, int32_t node_id)
 {
-    for (size_t i = 0; b->sizes != NULL && i < b->sizes->rooms.count; i++)
+    for (size_t i = 0; b->sizes != nullptr && i < b->sizes->rooms.count; i++)
         if (b->sizes->rooms.items[i].node_id == node_id)
             return &b->sizes->rooms.items[i];
-    return NULL;
+    return nullptr;
 }
 
 static int64_t promised(const struct balance_room *room, const struct load *to)
@@ -116,7 +116,7 @@ bool balance_has_room(struct balance *b, int32_t t, int32_t index, const struct 
 {
     const struct balance_room *room = room_find(b, to->node_id);
     int32_t leader = b->img->topics[t]->partitions[index].leader;
-    if (room == NULL || room_find(b, leader) == NULL) {
+    if (room == nullptr || room_find(b, leader) == nullptr) {
         b->waiting = b->waiting || leader >= 0; /* for the next sizes */
         return false;
     }
@@ -128,7 +128,7 @@ bool balance_has_room(struct balance *b, int32_t t, int32_t index, const struct 
 static bool overfills(struct balance *b, const struct load *to, int64_t bytes)
 {
     const struct balance_room *room = room_find(b, to->node_id);
-    if (room == NULL)
+    if (room == nullptr)
         return false;
     int64_t most = MAX(room->free_bytes, (room->usable_bytes - room->used_bytes) / 2);
     bool over = promised(room, to) + bytes > most;
@@ -146,14 +146,14 @@ void balance_deinit(struct balance *b)
 const struct set_partition *balance_stuck(const struct balance *b, const struct image_topic *topic,
                                           int32_t index)
 {
-    return b->stuck != NULL ? partition_set_find(b->stuck, topic->id, index) : NULL;
+    return b->stuck != nullptr ? partition_set_find(b->stuck, topic->id, index) : nullptr;
 }
 
 static void count_partition(struct balance *b, int32_t t, int32_t index)
 {
     const struct image_partition *p = &b->img->topics[t]->partitions[index];
     const struct set_partition *found = balance_stuck(b, b->img->topics[t], index);
-    bool stuck = found != NULL, dead = stuck && found->epoch == STUCK_DEAD;
+    bool stuck = found != nullptr, dead = stuck && found->epoch == STUCK_DEAD;
     b->copying += p->adding_count > 0 && !stuck;
     b->out->left_out = b->out->left_out || (p->adding_count > 0 && stuck);
     FOR_EACH (l, b->loads.items, b->loads.count) {
@@ -178,7 +178,7 @@ void balance_init(struct balance *b, const struct image *img, const struct balan
                   const struct partition_set *stuck, struct balance_moves *out)
 {
     *b = (struct balance){.img = img, .sizes = sizes, .stuck = stuck, .out = out};
-    if (sizes != NULL)
+    if (sizes != nullptr)
         sizes_take(b, sizes);
     FOR_EACH (broker, img->brokers, img->brokers_count) {
         int32_t id = (*broker)->node_id;
@@ -207,31 +207,31 @@ static const struct balance_move *move_of(const struct balance *b, struct slice 
         if (m->partition == partition && slice_equal(m->topic, topic))
             return m;
     }
-    return NULL;
+    return nullptr;
 }
 
 bool balance_at_rest(struct balance *b, const struct image_topic *topic, int32_t index)
 {
     const struct image_partition *p = &topic->partitions[index];
-    if (balance_stuck(b, topic, index) != NULL) {
+    if (balance_stuck(b, topic, index) != nullptr) {
         b->out->left_out = true;
         return false;
     }
     bool behind = laggards_is_behind(b->img, topic, index);
     b->waiting = b->waiting || behind;
     return p->adding_count == 0 && p->removing_count == 0 && !behind &&
-           move_of(b, topic->name, index) == NULL;
+           move_of(b, topic->name, index) == nullptr;
 }
 
 /* False when moving a replica from `from` to `to` would put it on the rack of another replica. */
 static bool rack_allows(struct balance *b, const struct image_partition *p, const struct load *from,
                         const struct load *to)
 {
-    if (to->rack.data == NULL || slice_equal(from->rack, to->rack))
+    if (to->rack.data == nullptr || slice_equal(from->rack, to->rack))
         return true;
     for (int i = 0; i < p->replicas_count; i++) {
         const struct load *other = balance_load(b, p->replicas[i]);
-        if (other != NULL && other != from && slice_equal(other->rack, to->rack))
+        if (other != nullptr && other != from && slice_equal(other->rack, to->rack))
             return false;
     }
     return true;
@@ -281,7 +281,7 @@ static int64_t excess(const struct balance *b, const struct image_topic *topic,
     for (int32_t i = 0; i < topic->partitions_count; i++) {
         const struct image_partition *p = &topic->partitions[i];
         const struct balance_move *m = move_of(b, topic->name, i);
-        if (m != NULL) {
+        if (m != nullptr) {
             n += ids_contain(m->replicas, m->replicas_count, from->node_id);
             n -= ids_contain(m->replicas, m->replicas_count, to->node_id);
         } else {
@@ -399,9 +399,9 @@ static int64_t bytes_least(const struct balance *b)
 /* The broker with the most bytes that may get replicas, as it does in an exchange, or NULL. */
 static struct load *fullest(const struct balance *b)
 {
-    struct load *found = NULL;
+    struct load *found = nullptr;
     FOR_EACH (l, b->loads.items, b->loads.count) {
-        if (l->takes && (found == NULL || l->bytes > found->bytes))
+        if (l->takes && (found == nullptr || l->bytes > found->bytes))
             found = l;
     }
     return found;
@@ -410,9 +410,9 @@ static struct load *fullest(const struct balance *b)
 /* The broker with the fewest bytes that may get replicas, or NULL. */
 static struct load *emptiest(const struct balance *b)
 {
-    struct load *found = NULL;
+    struct load *found = nullptr;
     FOR_EACH (l, b->loads.items, b->loads.count) {
-        if (l->takes && (found == NULL || l->bytes < found->bytes))
+        if (l->takes && (found == nullptr || l->bytes < found->bytes))
             found = l;
     }
     return found;
@@ -540,7 +540,7 @@ int32_t balance_uneven(const struct image *img, const struct balance_sizes *size
     struct balance b;
     balance_init(&b, img, sizes, stuck, &moves);
     const struct load *most = fullest(&b), *fewest = emptiest(&b);
-    bool uneven = fewest != NULL && most->bytes - fewest->bytes > UNEVEN * bytes_least(&b);
+    bool uneven = fewest != nullptr && most->bytes - fewest->bytes > UNEVEN * bytes_least(&b);
     int32_t node_id = uneven ? fewest->node_id : -1;
     balance_deinit(&b);
     if (!uneven || sizes->partial)
@@ -565,7 +565,7 @@ int32_t balance_broker_of(const struct image_resource *r)
 {
     char name[16];
     snprintf(name, sizeof(name), SLICE_FMT, SLICE_ARG(r->name));
-    return r->kind == RESOURCE_BROKER ? (int32_t)strtol(name, NULL, 10) : -1;
+    return r->kind == RESOURCE_BROKER ? (int32_t)strtol(name, nullptr, 10) : -1;
 }
 
 static struct slice mark_of(const struct image *img, int32_t node_id)
@@ -606,17 +606,17 @@ void balance_marks_find(const struct image *img, enum balance_state state,
 {
     struct balance_moves none = {0};
     struct balance b;
-    balance_init(&b, img, NULL, NULL, &none);
+    balance_init(&b, img, nullptr, nullptr, &none);
     int64_t most = most_replicas(&b);
     FOR_EACH (l, b.loads.items, b.loads.count) {
         struct balance_mark m = {l->node_id, next_mark(&b, l, most, state)};
         if (!slice_equal(m.value, mark_of(img, l->node_id)))
             vec_push(&out->list, m);
     }
-    int count = img->resources != NULL ? img->resources->count : 0;
+    int count = img->resources != nullptr ? img->resources->count : 0;
     for (int i = 0; i < count; i++) {
         int32_t node_id = balance_broker_of(&img->resources->items[i]);
-        if (node_id >= 0 && image_find_broker(img, node_id) == NULL &&
+        if (node_id >= 0 && image_find_broker(img, node_id) == nullptr &&
             !slice_is_null(mark_of(img, node_id)))
             vec_push(&out->list, ((struct balance_mark){node_id, SLICE_NULL}));
     }

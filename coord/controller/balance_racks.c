@@ -64,7 +64,7 @@ void balance_racks(struct balance *b, int moves_max)
             if (!lacks_racks(&brokers, &topic->partitions[i]))
                 continue;
             struct step step = step_find(b, &brokers, t, i);
-            if (step.to == NULL)
+            if (step.to == nullptr)
                 b->out->left_out = true;
             else if (balance_at_rest(b, topic, i))
                 balance_move_add(b, t, i, step.from, step.to);

@@ -46,7 +46,7 @@ struct clock_vote clocks_vote(const struct clocks *c, const struct image *img, i
     int told = 0, unheard = img->brokers_count;
     FOR_EACH (clock, sorted, c->heard.count) {
         told += clock->told;
-        unheard -= image_find_broker(img, clock->node_id) != NULL;
+        unheard -= image_find_broker(img, clock->node_id) != nullptr;
     }
     int counted = told + (now_ms - c->since_ms < CLOCKS_SILENCE_MS ? unheard : 0);
     int majority = counted / 2 + 1;

@@ -98,7 +98,7 @@ struct controller *controller_new(const struct controller_options *options)
 
 void controller_free(struct controller *c)
 {
-    if (c == NULL)
+    if (c == nullptr)
         return;
     vec_deinit(&c->sessions);
     demotions_deinit(&c->demotions);
@@ -115,7 +115,7 @@ static struct session *session_find(struct controller *c, int32_t node_id)
         if (s->node_id == node_id)
             return s;
     }
-    return NULL;
+    return nullptr;
 }
 
 static bool connected(const struct session *s)
@@ -128,11 +128,11 @@ static struct session *session_get(struct controller *c, const struct image *img
                                    int64_t now_ms)
 {
     struct session *s = session_find(c, node_id);
-    if (s != NULL)
+    if (s != nullptr)
         return s;
     const struct image_broker *b = image_find_broker(img, node_id);
     struct session fresh = {.node_id = node_id,
-                            .incarnation = b != NULL ? b->incarnation : UUID_ZERO,
+                            .incarnation = b != nullptr ? b->incarnation : UUID_ZERO,
                             .heard_ms = now_ms,
                             .applied_index = -1,
                             .fenced_index = -1,
@@ -240,13 +240,13 @@ static bool fences_wait(struct controller *c, const struct image *img, int64_t n
         const struct session *s = session_find(c, (*b)->node_id);
         if ((*b)->fenced)
             continue;
-        if (s != NULL && is_dead(c, s, *b, now_ms)) {
+        if (s != nullptr && is_dead(c, s, *b, now_ms)) {
             restarted = restarted || !uuid_equal(s->incarnation, (*b)->incarnation);
-        } else if (s != NULL && connected(s)) {
+        } else if (s != nullptr && connected(s)) {
             living = true;
         } else {
             unknown = true;
-            unheard = unheard || s == NULL || s->connection == 0;
+            unheard = unheard || s == nullptr || s->connection == 0;
         }
     }
     return living ? restarted && unheard : unknown;
@@ -274,7 +274,7 @@ static bool fence_dead(struct controller *c, const struct image *img, int64_t no
     FOR_EACH (each, img->brokers, img->brokers_count) {
         const struct image_broker *b = *each;
         struct session *s = session_find(c, b->node_id);
-        if ((b->fenced && !b->starting) || s == NULL || !is_dead(c, s, b, now_ms) ||
+        if ((b->fenced && !b->starting) || s == nullptr || !is_dead(c, s, b, now_ms) ||
             (s->fence_epoch == b->epoch && now_ms - s->fence_ms < REPEAT_MS))
             continue;
         bool is_new = s->fence_epoch != b->epoch;
@@ -344,7 +344,7 @@ static int64_t common_index(struct controller *c, const struct image *img)
     int64_t index = img->index;
     FOR_EACH (b, img->brokers, img->brokers_count) {
         const struct session *s = session_find(c, (*b)->node_id);
-        bool is_known = s != NULL && uuid_equal(s->incarnation, (*b)->incarnation);
+        bool is_known = s != nullptr && uuid_equal(s->incarnation, (*b)->incarnation);
         if (!(*b)->fenced)
             index = MIN(index, is_known ? s->applied_index : -1);
     }
@@ -356,16 +356,16 @@ static void hello_of_new(struct controller *c, const struct image *img, struct s
                          struct controller_answer *answer, struct controller_effects *fx)
 {
     const struct image_broker *b = image_find_broker(img, hello->broker.node_id);
-    if (b == NULL && drain_is_wanted(img, hello->broker.node_id)) {
+    if (b == nullptr && drain_is_wanted(img, hello->broker.node_id)) {
         answer->error_code = ERR_BROKER_ID_NOT_REGISTERED;
         return;
     }
     /* Either the broker's metadata is not up to date yet, or its process is dead and the hello
      * arrived late. */
     bool first = level_of(img) < LEVEL_FORMER_EPOCH;
-    if (b != NULL && !first && hello->broker.former_epoch < b->epoch)
+    if (b != nullptr && !first && hello->broker.former_epoch < b->epoch)
         return;
-    if (b != NULL && !incumbent_dead(c, s, b, &hello->broker, now_ms)) {
+    if (b != nullptr && !incumbent_dead(c, s, b, &hello->broker, now_ms)) {
         answer->error_code = ERR_DUPLICATE_BROKER_REGISTRATION;
         return;
     }
@@ -375,7 +375,7 @@ static void hello_of_new(struct controller *c, const struct image *img, struct s
     }
     hear(s, hello, now_ms);
     s->fenced_index = -1;
-    if (b != NULL && !b->fenced && !fence_dead(c, img, now_ms, fx))
+    if (b != nullptr && !b->fenced && !fence_dead(c, img, now_ms, fx))
         return;
     if (!propose(s, COMMAND_REGISTER_BROKER, now_ms))
         return;
@@ -383,7 +383,7 @@ static void hello_of_new(struct controller *c, const struct image *img, struct s
     broker.former_epoch = first ? 0 : broker.former_epoch;
     if (level_of(img) < LEVEL_LAST_KNOWN_LEADER)
         broker.new_disk = 0;
-    if (c->options.balance_enabled && b != NULL && !slice_equal(b->rack, broker.rack))
+    if (c->options.balance_enabled && b != nullptr && !slice_equal(b->rack, broker.rack))
         unsettle(img, b->node_id, fx);
     command_encode_register_broker(controller_effects_add(fx), &broker);
 }
@@ -436,7 +436,7 @@ void controller_hello(struct controller *c, const struct image *img, int64_t now
     int32_t node_id = hello->broker.node_id;
     const struct image_broker *b = image_find_broker(img, node_id);
     struct session *s = session_get(c, img, node_id, now_ms);
-    if (b == NULL || !uuid_equal(b->incarnation, hello->broker.incarnation)) {
+    if (b == nullptr || !uuid_equal(b->incarnation, hello->broker.incarnation)) {
         hello_of_new(c, img, s, hello, now_ms, answer, fx);
         return;
     }
@@ -453,7 +453,7 @@ void controller_hello_refused(struct controller *c, const struct controller_hell
                               int64_t now_ms)
 {
     struct session *s = session_find(c, hello->broker.node_id);
-    if (s != NULL && uuid_equal(s->incarnation, hello->broker.incarnation))
+    if (s != nullptr && uuid_equal(s->incarnation, hello->broker.incarnation))
         hear(s, hello, now_ms);
 }
 
@@ -475,7 +475,7 @@ void controller_connect_refused(struct controller *c, const struct image *img, i
     const struct image_broker *b = image_find_broker(img, node_id);
     /* The broker may have said hello on another connection meanwhile, or may be a new process by
      * now. */
-    if (s == NULL || b == NULL || connected(s) || !uuid_equal(s->incarnation, b->incarnation))
+    if (s == nullptr || b == nullptr || connected(s) || !uuid_equal(s->incarnation, b->incarnation))
         return;
     forgive_pause(c, now_ms);
     if (!s->refused)
@@ -491,7 +491,7 @@ static void drop_forgotten(struct controller *c, const struct image *img, int64_
 {
     for (size_t i = c->sessions.count; i-- > 0;) {
         struct session *s = &c->sessions.items[i];
-        if (image_find_broker(img, s->node_id) == NULL &&
+        if (image_find_broker(img, s->node_id) == nullptr &&
             now_ms - s->heard_ms > c->options.session_timeout_ms * 10)
             vec_remove(&c->sessions, i);
     }
@@ -611,11 +611,11 @@ static void rebuild(struct controller *c, const struct image *img, bool sized,
     const char *hindrance = a->too_many ? "too many brokers are down"
                             : moves.left_out
                                 ? "a partition has no leader, or no other broker has room for it"
-                                : NULL;
-    if (hindrance != NULL && hindrance != c->hindrance)
+                                : nullptr;
+    if (hindrance != nullptr && hindrance != c->hindrance)
         LOG_WARN("could not rebuild the replicas of a broker that is down", "reason=\"%s\"",
                  hindrance);
-    if (hindrance != NULL || a->lost.count == 0)
+    if (hindrance != nullptr || a->lost.count == 0)
         c->hindrance = hindrance;
 }
 

@@ -147,7 +147,7 @@ static struct watched *watched_find(const struct demotions *d, int32_t node_id)
     for (size_t i = d->brokers.count; i-- > 0;)
         if (d->brokers.items[i]->seen.node_id == node_id)
             return d->brokers.items[i];
-    return NULL;
+    return nullptr;
 }
 
 /* The brokers that were heard lately. The caller frees `brokers`. */
@@ -170,7 +170,7 @@ static const struct health_broker *view_find(const struct health_view *view, int
     FOR_EACH (seen, view->brokers, view->count)
         if (seen->node_id == node_id)
             return seen;
-    return NULL;
+    return nullptr;
 }
 
 /* Returns for how long it has stood still. */
@@ -288,7 +288,7 @@ struct health_advice demotions_hear(struct demotions *d, const struct image *img
 int64_t demotions_silent_ms(const struct demotions *d, int32_t node_id, int64_t now_ms)
 {
     const struct watched *w = watched_find(d, node_id);
-    if (w == NULL)
+    if (w == nullptr)
         return now_ms - d->began_ms;
     return MAX(now_ms - w->heard_ms, health_still_ms(&w->seen, w->folders));
 }
@@ -296,13 +296,13 @@ int64_t demotions_silent_ms(const struct demotions *d, int32_t node_id, int64_t 
 bool demotions_recall(struct demotions *d, int32_t node_id, int64_t now_ms)
 {
     struct watched *w = watched_find(d, node_id);
-    return w == NULL || lease_recall(d, w, RECALL_OVERDUE, now_ms);
+    return w == nullptr || lease_recall(d, w, RECALL_OVERDUE, now_ms);
 }
 
 void demotions_recall_end(struct demotions *d, const struct image *img, int32_t node_id)
 {
     struct watched *w = watched_find(d, node_id);
-    if (w != NULL)
+    if (w != nullptr)
         recall_end(&w->recall, RECALL_OVERDUE, img->index);
 }
 
@@ -437,7 +437,7 @@ static void replaced_drop(struct demotions *d, const struct image *img)
     for (size_t i = d->brokers.count; i-- > 0;) {
         struct watched *w = d->brokers.items[i];
         const struct image_broker *b = image_find_registration(img, w->seen.node_id, w->epoch);
-        if (b == NULL || b->shutting_down) {
+        if (b == nullptr || b->shutting_down) {
             watched_free(w);
             vec_remove(&d->brokers, i);
         }

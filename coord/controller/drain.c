@@ -49,12 +49,12 @@ static const char *obstacle_of(const struct image *img, int32_t node_id)
         return "being drained";
     if (cordon_is_whole(img, node_id))
         return "cordoned";
-    return image_broker_active(img, node_id) ? NULL : "down";
+    return image_broker_active(img, node_id) ? nullptr : "down";
 }
 
 static bool remains(const struct image *img, int32_t node_id)
 {
-    return obstacle_of(img, node_id) == NULL;
+    return obstacle_of(img, node_id) == nullptr;
 }
 
 /* Adds one other broker that does not count to the reason. */
@@ -63,7 +63,7 @@ static void obstacle_name(const struct image *img, int32_t node_id, char reason[
     size_t size = strlen(reason);
     FOR_EACH (b, img->brokers, img->brokers_count) {
         const char *obstacle = obstacle_of(img, (*b)->node_id);
-        if (obstacle != NULL && (*b)->node_id != node_id) {
+        if (obstacle != nullptr && (*b)->node_id != node_id) {
             snprintf(reason + size, 200 - size, ": broker %d is %s", (*b)->node_id, obstacle);
             return;
         }
@@ -103,7 +103,7 @@ struct drain {
 
 static void leaving_find(const struct image *img, struct drain *d)
 {
-    int count = img->resources != NULL ? img->resources->count : 0;
+    int count = img->resources != nullptr ? img->resources->count : 0;
     for (int i = 0; i < count; i++) {
         int32_t node_id = balance_broker_of(&img->resources->items[i]);
         if (node_id >= 0 && drain_is_wanted(img, node_id))
@@ -135,15 +135,15 @@ static struct load *keeper_find(struct drain *d, const struct image_topic *topic
     struct balance *b = &d->b;
     const struct image_partition *p = &topic->partitions[m->partition];
     bool leaves = ids_contain(d->leaving.items, (int)d->leaving.count, id);
-    struct load *best = NULL;
+    struct load *best = nullptr;
     FOR_EACH (l, b->loads.items, b->loads.count)
         if (l->can_take && ids_contain(p->removing, p->removing_count, l->node_id) &&
             (leaves ? !replica_is_behind(b->img, topic, m->partition, l->node_id)
                     : ids_contain(p->isr, p->isr_count, l->node_id)) &&
             !ids_contain(m->replicas, m->replicas_count, l->node_id) &&
-            (best == NULL || shares_rack(d, p, m, id, best)))
+            (best == nullptr || shares_rack(d, p, m, id, best)))
             best = l;
-    return level_of(b->img) >= LEVEL_WHOLE_MOVES ? best : NULL;
+    return level_of(b->img) >= LEVEL_WHOLE_MOVES ? best : nullptr;
 }
 
 /* Chooses the broker that gets a replica in place of a drained one. Brokers on a rack without a
@@ -154,7 +154,7 @@ static struct load *drain_target(struct drain *d, int32_t t, int32_t id,
 {
     struct balance *b = &d->b;
     const struct image_partition *p = &b->img->topics[t]->partitions[m->partition];
-    struct load *best = NULL;
+    struct load *best = nullptr;
     int best_rank = 0, demotion_weight = d->unasked ? 4 : 1;
     FOR_EACH (l, b->loads.items, b->loads.count) {
         if (!l->can_take || ids_contain(p->replicas, p->replicas_count, l->node_id) ||
@@ -162,13 +162,13 @@ static struct load *drain_target(struct drain *d, int32_t t, int32_t id,
             (d->unasked && !balance_has_room(b, t, m->partition, l)))
             continue;
         int rank = 2 * shares_rack(d, p, m, id, l) + demotion_weight * !l->takes;
-        if (best == NULL || rank < best_rank ||
+        if (best == nullptr || rank < best_rank ||
             (rank == best_rank && l->replicas < best->replicas)) {
             best = l;
             best_rank = rank;
         }
     }
-    return best != NULL ? best : keeper_find(d, b->img->topics[t], id, m);
+    return best != nullptr ? best : keeper_find(d, b->img->topics[t], id, m);
 }
 
 /* A move that only waits, for an old replica or for the broker of a new one, copies nothing. */
@@ -177,8 +177,8 @@ static bool is_copying(struct balance *b, const struct image_topic *topic, int32
     const struct image_partition *p = &topic->partitions[index];
     FOR_EACH (id, p->adding, p->adding_count) {
         const struct load *l = balance_load(b, *id);
-        if (l != NULL && l->can_take && !ids_contain(p->isr, p->isr_count, *id))
-            return balance_stuck(b, topic, index) == NULL;
+        if (l != nullptr && l->can_take && !ids_contain(p->isr, p->isr_count, *id))
+            return balance_stuck(b, topic, index) == nullptr;
     }
     return false;
 }
@@ -193,7 +193,7 @@ static void drain_partition(struct drain *d, int32_t t, int32_t index)
     const struct image_topic *topic = b->img->topics[t];
     const struct image_partition *p = &topic->partitions[index];
     const struct set_partition *stuck = balance_stuck(b, topic, index);
-    bool dead = stuck != NULL && stuck->epoch == STUCK_DEAD;
+    bool dead = stuck != nullptr && stuck->epoch == STUCK_DEAD;
     struct balance_move m = {.topic = topic->name, .partition = index, .from = -1, .to = -1};
     int factor = p->replicas_count - p->removing_count;
     for (int i = 0; i < p->replicas_count; i++) {
@@ -203,18 +203,18 @@ static void drain_partition(struct drain *d, int32_t t, int32_t index)
         bool goes = ids_contain(d->leaving.items, (int)d->leaving.count, id) ||
                     (dead && ids_contain(p->adding, p->adding_count, id) &&
                      !ids_contain(p->isr, p->isr_count, id));
-        struct load *to = goes ? drain_target(d, t, id, &m) : NULL;
-        b->out->left_out = b->out->left_out || (goes && to == NULL);
-        if (goes && to == NULL && !d->unasked && topic_follows_brokers(topic) &&
+        struct load *to = goes ? drain_target(d, t, id, &m) : nullptr;
+        b->out->left_out = b->out->left_out || (goes && to == nullptr);
+        if (goes && to == nullptr && !d->unasked && topic_follows_brokers(topic) &&
             !remains(b->img, id) && factor > remaining_count(b->img)) {
             factor--;
             m.from = id;
             m.shrinks = true;
             continue;
         }
-        m.crowds = m.crowds || (to != NULL && shares_rack(d, p, &m, id, to));
-        m.replicas[m.replicas_count++] = to != NULL ? to->node_id : id;
-        if (to == NULL)
+        m.crowds = m.crowds || (to != nullptr && shares_rack(d, p, &m, id, to));
+        m.replicas[m.replicas_count++] = to != nullptr ? to->node_id : id;
+        if (to == nullptr)
             continue;
         to->replicas++;
         m.bytes = balance_size_of(b, t, index);
@@ -289,7 +289,7 @@ void drain_next(const struct image *img, const struct partition_set *stuck, int 
 {
     struct drain d = {0};
     leaving_find(img, &d);
-    balance_init(&d.b, img, NULL, stuck, out);
+    balance_init(&d.b, img, nullptr, stuck, out);
     drain_all(&d, moves_max);
     balance_deinit(&d.b);
     vec_deinit(&d.leaving);

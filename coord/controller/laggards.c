@@ -86,7 +86,7 @@ void laggards_look(struct laggards *l, const struct image *img, const struct bal
             if (p->adding_count > 0)
                 measure(&now, img, *topic, sizes);
             const struct laggard *before = vec_search(&l->list, &now, by_partition);
-            if (before != NULL)
+            if (before != nullptr)
                 compare(&now, before);
             /* The wait for an old replica is no fault of a new one. */
             if (behind_count(img, *topic, i, p->adding, p->adding_count) == 0)
@@ -113,7 +113,7 @@ void laggards_excuse_new_moves(struct laggards *l, const struct image *img)
         struct laggard key = {.topic_id = stuck->topic, .partition = stuck->index};
         const struct laggard *seen =
             bsearch(&key, l->list.items, l->list.count, sizeof(key), by_partition);
-        if (p == NULL || p->adding_count == 0 || p->adding[0] == seen->to)
+        if (p == nullptr || p->adding_count == 0 || p->adding[0] == seen->to)
             l->stuck.items[kept++] = *stuck;
     }
     l->stuck.count = kept;

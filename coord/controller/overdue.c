@@ -31,7 +31,7 @@ static void end(const struct image *img, const struct image_topic *t, int32_t in
 {
     const struct image_partition *p = &t->partitions[index];
     const struct image_broker *leader = image_find_broker(img, p->leader);
-    if (leader == NULL)
+    if (leader == nullptr)
         return;
     struct alter_partition c = {.node_id = p->leader,
                                 .broker_epoch = leader->epoch,
@@ -81,7 +81,7 @@ void overdue_tick(struct overdue *o, const struct image *img, struct demotions *
             struct key key = {(*t)->id, i, (*t)->partitions[i].partition_epoch};
             const struct waits *known = map_find(&o->since, MAP_KEY(key));
             struct waits *waits = mem_alloc(sizeof(*waits));
-            *waits = known != NULL ? *known : (struct waits){now_ms, now_ms, false};
+            *waits = known != nullptr ? *known : (struct waits){now_ms, now_ms, false};
             if (demotions_silent_ms(d, successor, now_ms) >= OVERDUE_SUCCESSOR_MS)
                 waits->follows_ms = now_ms;
             map_put(&next.since, MAP_KEY(key), waits);
@@ -94,7 +94,7 @@ void overdue_tick(struct overdue *o, const struct image *img, struct demotions *
                 end(img, *t, i, fx);
         }
     FOR_EACH (b, img->brokers, img->brokers_count)
-        if (map_find(&late, MAP_KEY((*b)->node_id)) == NULL)
+        if (map_find(&late, MAP_KEY((*b)->node_id)) == nullptr)
             demotions_recall_end(d, img, (*b)->node_id);
     map_deinit(&late);
     overdue_deinit(o);

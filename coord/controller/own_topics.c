@@ -20,7 +20,7 @@ static int fitness(const struct image *img, const struct image_broker *b, const 
         const struct image_broker *other = image_find_broker(img, *id);
         if (*id == b->node_id)
             return 0;
-        if (other != NULL && !slice_is_null(b->rack) && slice_equal(other->rack, b->rack))
+        if (other != nullptr && !slice_is_null(b->rack) && slice_equal(other->rack, b->rack))
             fit = MIN(fit, 1);
     }
     return fit;

@@ -31,13 +31,13 @@ const struct reach_node *reach_find(const struct reach *r, int32_t node_id)
     FOR_EACH (node, r->nodes.items, r->nodes.count)
         if (node->node_id == node_id)
             return node;
-    return NULL;
+    return nullptr;
 }
 
 bool reach_is_silent(const struct reach *r, int32_t node_id)
 {
     const struct reach_node *node = reach_find(r, node_id);
-    return node == NULL || node->answer == REACH_SILENT;
+    return node == nullptr || node->answer == REACH_SILENT;
 }
 
 static bool touches(const struct reach_cut *cut, int32_t node_id)
@@ -60,7 +60,7 @@ const struct reach_cut *reach_own_cut(const struct reach *r, int32_t node_id)
         if (touches(cut, node_id) && !has_cut_with_third(r, peer, node_id))
             return cut;
     }
-    return NULL;
+    return nullptr;
 }
 
 const char *reach_port_name(const struct reach_cut *cut)

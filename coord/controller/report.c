@@ -19,7 +19,7 @@ struct report {
 
 bool node_only_votes(const struct image *img, int32_t node_id)
 {
-    return image_find_broker(img, node_id) == NULL &&
+    return image_find_broker(img, node_id) == nullptr &&
            !slice_is_null(image_broker_config(img, node_id, NODE_ONLY_VOTES));
 }
 
@@ -28,10 +28,10 @@ static const char *member_remark(const struct report *r, int32_t id, bool *here)
 {
     bool only = node_only_votes(r->img, id);
     const char *doubt = verdict_doubt(r->verdict, id);
-    *here = (only || image_broker_here(r->img, id)) && doubt == NULL;
+    *here = (only || image_broker_here(r->img, id)) && doubt == nullptr;
     if (!only && !image_broker_here(r->img, id))
         return "down";
-    if (doubt != NULL || !only)
+    if (doubt != nullptr || !only)
         return doubt;
     return drain_is_wanted(r->img, id) ? "no broker, being drained" : "no broker";
 }
@@ -52,7 +52,7 @@ static bool report_quorum(const struct report *r, const struct quorum_member *me
             voters += m->voter;
             away += m->voter && !here;
             buffer_printf(r->out, " %d", m->node_id);
-            if (remark != NULL)
+            if (remark != nullptr)
                 buffer_printf(r->out, " (%s)", remark);
         }
         if (pass == 0 && voters < count)
@@ -78,7 +78,7 @@ static void report_brokers(const struct report *r)
         }
         buffer_printf(r->out, "broker %-3d %s%s, %d replicas, %d leaderships\n", b->node_id,
                       b->fenced          ? "down"
-                      : doubt != NULL    ? doubt
+                      : doubt != nullptr ? doubt
                       : b->shutting_down ? "stopping"
                                          : "up",
                       drain_is_wanted(r->img, b->node_id) ? ", being drained" : "", replicas,

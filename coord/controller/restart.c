@@ -36,7 +36,7 @@ static int64_t reserve_lacks(const struct restart *r, const struct image_topic *
     int64_t least = NO_RESERVE;
     FOR_EACH (id, p->replicas, p->replicas_count) {
         const struct reach_backlog *b = reach_find_backlog(r->reach, topic->id, index, *id);
-        if (b != NULL && replica_is_in_reserve(r->img, topic, index, *id))
+        if (b != nullptr && replica_is_in_reserve(r->img, topic, index, *id))
             least = MIN(least, b->behind_ms > BEHIND_MS_MAX ? b->bytes : 0);
     }
     return least;
@@ -134,7 +134,7 @@ static bool links_check(const struct restart *r)
 
 static bool can_vote(const struct restart *r, int32_t id)
 {
-    return remains(r, id) && voters_doubt(r->img, r->troubles, id) == NULL;
+    return remains(r, id) && voters_doubt(r->img, r->troubles, id) == nullptr;
 }
 
 /* A standby that will get a vote if one is free, or NULL. */
@@ -144,14 +144,14 @@ static const struct quorum_member *next_voter(const struct restart *r,
     FOR_EACH (m, members, count)
         if (!m->voter && can_vote(r, m->node_id) && !drain_is_wanted(r->img, m->node_id))
             return m;
-    return NULL;
+    return nullptr;
 }
 
 /* Whether the node that wants to stop could become a voter at any moment. */
 static bool may_get_vote(const struct restart *r)
 {
     return (image_broker_active(r->img, r->node_id) || node_only_votes(r->img, r->node_id)) &&
-           voters_doubt(r->img, r->troubles, r->node_id) == NULL &&
+           voters_doubt(r->img, r->troubles, r->node_id) == nullptr &&
            !drain_is_wanted(r->img, r->node_id);
 }
 
@@ -168,7 +168,7 @@ static bool quorum_check(struct restart *r, const struct quorum_member *members,
     }
     const struct quorum_member *next = next_voter(r, members, count);
     bool matters = votes || (voters == 1 && may_get_vote(r)); /* then it is one of two */
-    if (matters && voters < MIN(voters_wanted(r->img), 3) && next != NULL) {
+    if (matters && voters < MIN(voters_wanted(r->img), 3) && next != nullptr) {
         buffer_printf(r->out, "wait      quorum: node %d does not vote yet\n", next->node_id);
         return false;
     }
@@ -183,7 +183,7 @@ static bool quorum_check(struct restart *r, const struct quorum_member *members,
                   others == 1 ? " is" : "s are", needed);
     FOR_EACH (m, members, count) {
         const char *doubt = voters_doubt(r->img, r->troubles, m->node_id);
-        if (m->voter && remains(r, m->node_id) && doubt != NULL)
+        if (m->voter && remains(r, m->node_id) && doubt != nullptr)
             buffer_printf(r->out, "          node %d runs, but %s and does not count\n", m->node_id,
                           doubt);
     }
@@ -202,7 +202,7 @@ bool restart_check(const struct restart_facts *f, int32_t node_id, struct buffer
 {
     struct restart r = {
         .img = f->img, .reach = f->reach, .troubles = f->troubles, .node_id = node_id, .out = out};
-    if (image_find_broker(f->img, node_id) == NULL &&
+    if (image_find_broker(f->img, node_id) == nullptr &&
         !is_member(f->members, f->members_count, node_id)) {
         buffer_printf(out, "wait      there is no node %d\n", node_id);
         return false;

@@ -59,8 +59,8 @@ static const char LACKING[] =
 /* Runs a statement that has a file's name as its parameter. */
 static bool run_with(sqlite3 *db, const char *sql, const char *path)
 {
-    sqlite3_stmt *s = NULL;
-    bool ok = sqlite3_prepare_v2(db, sql, -1, &s, NULL) == SQLITE_OK &&
+    sqlite3_stmt *s = nullptr;
+    bool ok = sqlite3_prepare_v2(db, sql, -1, &s, nullptr) == SQLITE_OK &&
               sqlite3_bind_text(s, 1, path, -1, SQLITE_STATIC) == SQLITE_OK &&
               sqlite3_step(s) == SQLITE_DONE;
     sqlite3_finalize(s);
@@ -80,11 +80,11 @@ static int write_end(sqlite3 *db, bool ok, const char *path)
 /* Runs the statements as one transaction, and frees them. */
 static int change(const char *path, struct buffer *sql)
 {
-    sqlite3 *db = NULL;
+    sqlite3 *db = nullptr;
     buffer_append(sql, "COMMIT", sizeof("COMMIT"));
-    bool ok = sqlite3_open_v2(path, &db, SQLITE_OPEN_READWRITE, NULL) == SQLITE_OK &&
-              sqlite3_exec(db, "BEGIN", NULL, NULL, NULL) == SQLITE_OK &&
-              sqlite3_exec(db, (const char *)sql->data, NULL, NULL, NULL) == SQLITE_OK;
+    bool ok = sqlite3_open_v2(path, &db, SQLITE_OPEN_READWRITE, nullptr) == SQLITE_OK &&
+              sqlite3_exec(db, "BEGIN", nullptr, nullptr, nullptr) == SQLITE_OK &&
+              sqlite3_exec(db, (const char *)sql->data, nullptr, nullptr, nullptr) == SQLITE_OK;
     buffer_deinit(sql);
     return write_end(db, ok, path);
 }
@@ -126,18 +126,18 @@ int backup_file_finish(const char *path, const struct backup_file *file)
 
 int backup_file_copy(const char *from, const char *to)
 {
-    sqlite3 *db = NULL;
-    bool ok = sqlite3_open_v2(from, &db, SQLITE_OPEN_READONLY, NULL) == SQLITE_OK &&
+    sqlite3 *db = nullptr;
+    bool ok = sqlite3_open_v2(from, &db, SQLITE_OPEN_READONLY, nullptr) == SQLITE_OK &&
               run_with(db, "VACUUM INTO ?", to);
     return write_end(db, ok, to);
 }
 
 int backup_file_join(const char *path, const char *other)
 {
-    sqlite3 *db = NULL;
-    bool ok = sqlite3_open_v2(path, &db, SQLITE_OPEN_READWRITE, NULL) == SQLITE_OK &&
+    sqlite3 *db = nullptr;
+    bool ok = sqlite3_open_v2(path, &db, SQLITE_OPEN_READWRITE, nullptr) == SQLITE_OK &&
               run_with(db, "ATTACH ? AS other", other) &&
-              sqlite3_exec(db, COPIES_LEAD("other"), NULL, NULL, NULL) == SQLITE_OK;
+              sqlite3_exec(db, COPIES_LEAD("other"), nullptr, nullptr, nullptr) == SQLITE_OK;
     return write_end(db, ok, path);
 }
 
@@ -148,7 +148,7 @@ typedef const char *row_reader(sqlite3_stmt *row, struct backup_file *out);
 static const char *read_integrity(sqlite3_stmt *row, struct backup_file *out)
 {
     (void)out;
-    return slice_equals_text(database_column(row, 0), "ok") ? NULL : "it is damaged";
+    return slice_equals_text(database_column(row, 0), "ok") ? nullptr : "it is damaged";
 }
 
 static const char *read_head(sqlite3_stmt *row, struct backup_file *out)
@@ -161,7 +161,7 @@ static const char *read_head(sqlite3_stmt *row, struct backup_file *out)
     snprintf(out->cluster_id, sizeof(out->cluster_id), SLICE_FMT, SLICE_ARG(cluster_id));
     out->brokers_count = sqlite3_column_int64(row, 6);
     out->partitions_count = sqlite3_column_int64(row, 7);
-    return sqlite3_column_int(row, 0) == FORMAT ? NULL : "a newer version of Millrace wrote it";
+    return sqlite3_column_int(row, 0) == FORMAT ? nullptr : "a newer version of Millrace wrote it";
 }
 
 struct partition_key {
@@ -187,13 +187,13 @@ static const char *read_log(sqlite3_stmt *row, struct backup_file *out)
                              .end_before = sqlite3_column_int64(row, 7)};
     log.disk = sqlite3_column_int(row, 4);
     if (id.size != sizeof(log.topic_id) || log.disk < 0 || name.size == 0 ||
-        memchr(name.data, '/', name.size) != NULL)
+        memchr(name.data, '/', name.size) != nullptr)
         return "a partition in it is not valid";
     memcpy(&log.topic_id, id.data, id.size);
     log.own_epoch = backup_file_own_epoch(out, log.topic_id, log.partition);
     log.topic = slice_to_text(name);
     vec_push(&out->logs, log);
-    return NULL;
+    return nullptr;
 }
 
 static const char *read_mirrored(sqlite3_stmt *row, struct backup_file *out)
@@ -208,14 +208,14 @@ static const char *read_mirrored(sqlite3_stmt *row, struct backup_file *out)
     memcpy(&key.topic_id, id.data, id.size);
     if (own_epoch != 0)
         map_put(&out->own_epochs, MAP_KEY(key), (void *)own_epoch);
-    return NULL;
+    return nullptr;
 }
 
 static const char *read_pause(sqlite3_stmt *row, struct backup_file *out)
 {
     vec_push(&out->pauses,
              ((struct backup_pause){sqlite3_column_int(row, 0), sqlite3_column_int64(row, 1)}));
-    return NULL;
+    return nullptr;
 }
 
 int64_t backup_file_pause(const struct backup_file *file, int32_t node_id)
@@ -232,58 +232,58 @@ static const char *read_txn(sqlite3_stmt *row, struct backup_file *out)
     if (txn_decode(database_column(row, 0), database_column(row, 1), &t) != 0)
         return "a transaction in it is not valid";
     txn_free(map_put(&out->txns, MAP_KEY(t->producer_id), t));
-    return NULL;
+    return nullptr;
 }
 
 static const char *read_rows(sqlite3 *db, const char *sql, row_reader *read,
                              struct backup_file *out)
 {
-    sqlite3_stmt *row = NULL;
-    const char *wrong = NULL;
-    if (sqlite3_prepare_v2(db, sql, -1, &row, NULL) != SQLITE_OK)
+    sqlite3_stmt *row = nullptr;
+    const char *wrong = nullptr;
+    if (sqlite3_prepare_v2(db, sql, -1, &row, nullptr) != SQLITE_OK)
         return sqlite3_errmsg(db);
-    while (wrong == NULL && sqlite3_step(row) == SQLITE_ROW)
+    while (wrong == nullptr && sqlite3_step(row) == SQLITE_ROW)
         wrong = read(row, out);
     return sqlite3_finalize(row) == SQLITE_OK ? wrong : sqlite3_errmsg(db);
 }
 
 int backup_file_read(const char *path, struct backup_file *out)
 {
-    sqlite3 *db = NULL;
+    sqlite3 *db = nullptr;
     *out = (struct backup_file){.node_id = -1};
-    const char *wrong = sqlite3_open_v2(path, &db, SQLITE_OPEN_READONLY, NULL) == SQLITE_OK
+    const char *wrong = sqlite3_open_v2(path, &db, SQLITE_OPEN_READONLY, nullptr) == SQLITE_OK
                             ? read_rows(db, "PRAGMA quick_check", read_integrity, out)
                             : strerror(sqlite3_system_errno(db));
-    if (wrong == NULL)
+    if (wrong == nullptr)
         wrong = read_rows(db, HEAD, read_head, out);
-    if (wrong == NULL && !database_lacks_table(db, "mirrored_partitions"))
+    if (wrong == nullptr && !database_lacks_table(db, "mirrored_partitions"))
         wrong = read_rows(db, MIRRORED, read_mirrored, out);
-    if (wrong == NULL)
+    if (wrong == nullptr)
         wrong = read_rows(
             db, database_lacks_table(db, "backup_ends") ? LOGS_WITHOUT_ENDS : LOGS_WITH_ENDS,
             read_log, out);
-    if (wrong == NULL && !database_lacks_table(db, "backup_pauses"))
+    if (wrong == nullptr && !database_lacks_table(db, "backup_pauses"))
         wrong = read_rows(db, "SELECT node_id, id FROM backup_pauses", read_pause, out);
-    if (wrong == NULL)
+    if (wrong == nullptr)
         wrong = read_rows(db, "SELECT transactional_id, value FROM transactions", read_txn, out);
-    if (wrong != NULL)
+    if (wrong != nullptr)
         fprintf(stderr, "millrace: cannot read %s as the metadata of a finished backup: %s\n", path,
                 wrong);
     sqlite3_close(db);
-    return wrong == NULL ? 0 : -EBADMSG;
+    return wrong == nullptr ? 0 : -EBADMSG;
 }
 
 int backup_file_lacking(const char *path, const char *other, struct backup_file *out)
 {
-    sqlite3 *db = NULL;
+    sqlite3 *db = nullptr;
     *out = (struct backup_file){.node_id = -1};
-    bool ok = sqlite3_open_v2(path, &db, SQLITE_OPEN_READONLY, NULL) == SQLITE_OK &&
+    bool ok = sqlite3_open_v2(path, &db, SQLITE_OPEN_READONLY, nullptr) == SQLITE_OK &&
               run_with(db, "ATTACH ? AS other", other);
     const char *wrong = ok ? read_rows(db, LACKING, read_log, out) : sqlite3_errmsg(db);
-    if (wrong != NULL)
+    if (wrong != nullptr)
         fprintf(stderr, "millrace: cannot compare %s with %s: %s\n", other, path, wrong);
     sqlite3_close(db);
-    return wrong == NULL ? 0 : -EBADMSG;
+    return wrong == nullptr ? 0 : -EBADMSG;
 }
 
 ORDER_BY_TWO(compare_logs, struct backup_log, topic, partition)
@@ -293,7 +293,7 @@ const struct backup_log *backup_file_find(const struct backup_file *file, const 
 {
     struct backup_log key = {.topic = (char *)topic, .partition = partition};
     if (file->logs.count == 0)
-        return NULL;
+        return nullptr;
     return bsearch(&key, file->logs.items, file->logs.count, sizeof(key), compare_logs);
 }
 

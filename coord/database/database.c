@@ -89,18 +89,19 @@ static const char *const statements[DATABASE_STATEMENTS] = {
 void database_fail(sqlite3 *db, const char *what)
 {
     int err = errno, code = sqlite3_extended_errcode(db);
-    const char *path = db != NULL ? sqlite3_db_filename(db, "main") : NULL;
+    const char *path = db != nullptr ? sqlite3_db_filename(db, "main") : nullptr;
     LOG_ERROR("cannot keep the metadata database, stopping",
               "during=\"%s\" error=\"%s\" code=%d cause=\"%s\" path=%s", what, sqlite3_errmsg(db),
               code, (code & 0xff) == SQLITE_IOERR ? strerror(err) : sqlite3_errstr(code),
-              path != NULL ? path : "");
+              path != nullptr ? path : "");
     abort();
 }
 
 sqlite3_stmt *database_prepare(sqlite3 *db, const char *sql)
 {
     sqlite3_stmt *statement;
-    if (sqlite3_prepare_v3(db, sql, -1, SQLITE_PREPARE_PERSISTENT, &statement, NULL) != SQLITE_OK)
+    if (sqlite3_prepare_v3(db, sql, -1, SQLITE_PREPARE_PERSISTENT, &statement, nullptr) !=
+        SQLITE_OK)
         database_fail(db, sql);
     return statement;
 }
@@ -169,7 +170,7 @@ int database_open(const char *path, void (*disk_full)(void *arg), void *arg, str
                                    /* Write to the disk only in a commit, so that only a commit can
                                     * find it full. */
                                    "PRAGMA cache_spill=OFF;";
-    *out = NULL;
+    *out = nullptr;
     remove_files(path);
     if (create_private(path) != 0)
         return -EIO;
@@ -182,8 +183,8 @@ int database_open(const char *path, void (*disk_full)(void *arg), void *arg, str
     mutex_init(&s->lock);
     int flags = SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_NOMUTEX;
     if (sqlite3_open_v2(path, &s->db, flags, page_checks_vfs(s->checks)) != SQLITE_OK ||
-        sqlite3_exec(s->db, settings, NULL, NULL, NULL) != SQLITE_OK ||
-        sqlite3_exec(s->db, database_schema, NULL, NULL, NULL) != SQLITE_OK) {
+        sqlite3_exec(s->db, settings, nullptr, nullptr, nullptr) != SQLITE_OK ||
+        sqlite3_exec(s->db, database_schema, nullptr, nullptr, nullptr) != SQLITE_OK) {
         LOG_ERROR("cannot make the metadata database", "path=%s error=\"%s\"", path,
                   database_lacks_room(s) ? strerror(ENOSPC) : sqlite3_errmsg(s->db));
         database_close(s);
@@ -200,7 +201,7 @@ int database_open(const char *path, void (*disk_full)(void *arg), void *arg, str
 
 void database_close(struct database *s)
 {
-    if (s == NULL)
+    if (s == nullptr)
         return;
     database_readers_free(s);
     if (database_disconnect(s->db) == SQLITE_OK) /* or the connection still uses the checks */
@@ -231,7 +232,7 @@ bool database_lacks_room(struct database *s)
 void database_roll_back(struct database *s)
 {
     if (sqlite3_get_autocommit(s->db) == 0 &&
-        sqlite3_exec(s->db, "ROLLBACK", NULL, NULL, NULL) != SQLITE_OK)
+        sqlite3_exec(s->db, "ROLLBACK", nullptr, nullptr, nullptr) != SQLITE_OK)
         database_fail(s->db, "ROLLBACK");
 }
 
@@ -253,9 +254,9 @@ void database_await_room(struct database *s, bool *told)
         database_fail(s->db, "waiting for room on the disk");
     if (!*told)
         LOG_ERROR("the metadata's disk is full, waiting for room", "path=%s", s->path);
-    if (s->disk_full != NULL)
+    if (s->disk_full != nullptr)
         s->disk_full(s->disk_full_arg);
-    nanosleep(&pause, NULL);
+    nanosleep(&pause, nullptr);
     *told = true;
 }
 
@@ -267,14 +268,14 @@ void database_has_room(const struct database *s, bool told)
 
 void database_give_up(struct database *s)
 {
-    if (s != NULL)
+    if (s != nullptr)
         atomic_store(&s->given_up, true);
 }
 
 static bool apply_once(struct database *s, int64_t index, const struct changes *changes,
                        const struct image *img)
 {
-    database_run(s, s->statements[DATABASE_BEGIN], NULL, 0);
+    database_run(s, s->statements[DATABASE_BEGIN], nullptr, 0);
     database_put_changes(s, index, changes, img);
     return commit(s);
 }

@@ -86,7 +86,7 @@ sqlite3 *database_adopt(sqlite3 *snapshot)
 {
     sqlite3 *own;
     if (sqlite3_open(":memory:", &own) != SQLITE_OK ||
-        sqlite3_exec(own, database_schema, NULL, NULL, NULL) != SQLITE_OK)
+        sqlite3_exec(own, database_schema, nullptr, nullptr, nullptr) != SQLITE_OK)
         database_fail(own, "adopt");
     struct buffer ours = schema_text(own), theirs = schema_text(snapshot);
     bool same = slice_equal(buffer_slice(&ours), buffer_slice(&theirs));

@@ -9,7 +9,7 @@
 
 void database_put_mirrored_partition(struct database *s, const struct image_topic *t, int32_t index)
 {
-    if (t->mirror == NULL)
+    if (t->mirror == nullptr)
         return;
     struct mirror_partition p = topic_mirror_partition(t, index);
     DATABASE_PUT(s, mirrored_partitions, DB_UUID(t->id), DB_INT(index), DB_INT(p.end_offset),
@@ -19,10 +19,10 @@ void database_put_mirrored_partition(struct database *s, const struct image_topi
 
 void database_put_mirrored(struct database *s, struct uuid id, const struct image_topic *t)
 {
-    const struct topic_mirror *m = t != NULL ? t->mirror : NULL;
+    const struct topic_mirror *m = t != nullptr ? t->mirror : nullptr;
     DATABASE_DELETE(s, mirrored_topics, DB_UUID(id));
     DATABASE_DELETE(s, mirrored_partitions, DB_UUID(id));
-    if (m != NULL)
+    if (m != nullptr)
         DATABASE_PUT(s, mirrored_topics, DB_UUID(id), DB_TEXT(m->name), DB_UUID(m->source_id),
                      DB_INT(m->state), DB_TEXT(m->reason), DB_INT(m->changed_ms),
                      DB_INT(m->attempt), DB_INT(m->limit_ms));
@@ -107,9 +107,9 @@ int database_read_moment(struct database *s, const struct moment_visitor *v)
                               " UNION ALL SELECT group_id, topic, partition, committed_offset,"
                               " metadata FROM group_offsets";
     sqlite3 *db = database_connect(s);
-    sqlite3_stmt *st = NULL;
-    int rc = db != NULL ? sqlite3_prepare_v2(db, SQL, -1, &st, NULL) : SQLITE_ERROR;
-    while (st != NULL && (rc = sqlite3_step(st)) == SQLITE_ROW) {
+    sqlite3_stmt *st = nullptr;
+    int rc = db != nullptr ? sqlite3_prepare_v2(db, SQL, -1, &st, nullptr) : SQLITE_ERROR;
+    while (st != nullptr && (rc = sqlite3_step(st)) == SQLITE_ROW) {
         struct committed_offset o = {.topic = database_column(st, 1),
                                      .partition = sqlite3_column_int(st, 2),
                                      .offset = sqlite3_column_int64(st, 3),
@@ -126,12 +126,13 @@ int database_read_mirror_point(struct database *s, struct slice mirror, struct a
                                struct slice *value)
 {
     sqlite3 *db = database_connect(s);
-    sqlite3_stmt *st = NULL;
-    int rc = db == NULL ? SQLITE_ERROR
-                        : sqlite3_prepare_v2(db, "SELECT value FROM mirror_points WHERE mirror=?",
-                                             -1, &st, NULL);
+    sqlite3_stmt *st = nullptr;
+    int rc = db == nullptr
+                 ? SQLITE_ERROR
+                 : sqlite3_prepare_v2(db, "SELECT value FROM mirror_points WHERE mirror=?", -1, &st,
+                                      nullptr);
     *value = SLICE_NULL;
-    if (st != NULL) {
+    if (st != nullptr) {
         database_bind_text(st, 1, mirror);
         rc = sqlite3_step(st);
     }

@@ -18,14 +18,14 @@ static const struct change *change_of(sqlite3_context *call, sqlite3_value *part
         r->at--;
     while (r->at + 1 < r->count && r->rows[r->at]->partition < wanted)
         r->at++;
-    return r->rows[r->at]->partition == wanted ? r->rows[r->at] : NULL;
+    return r->rows[r->at]->partition == wanted ? r->rows[r->at] : nullptr;
 }
 
 static void new_offset(sqlite3_context *call, int count, sqlite3_value **partition)
 {
     (void)count;
     const struct change *c = change_of(call, *partition);
-    if (c != NULL)
+    if (c != nullptr)
         sqlite3_result_int64(call, c->offset);
     else
         sqlite3_result_null(call);
@@ -40,10 +40,10 @@ static void new_epoch(sqlite3_context *call, int count, sqlite3_value **partitio
 void database_offsets_open(struct database *s)
 {
     int flags = SQLITE_UTF8 | SQLITE_DIRECTONLY;
-    if (sqlite3_create_function(s->db, "new_offset", 1, flags, &s->range, new_offset, NULL, NULL) !=
-            SQLITE_OK ||
-        sqlite3_create_function(s->db, "new_epoch", 1, flags, &s->range, new_epoch, NULL, NULL) !=
-            SQLITE_OK)
+    if (sqlite3_create_function(s->db, "new_offset", 1, flags, &s->range, new_offset, nullptr,
+                                nullptr) != SQLITE_OK ||
+        sqlite3_create_function(s->db, "new_epoch", 1, flags, &s->range, new_epoch, nullptr,
+                                nullptr) != SQLITE_OK)
         database_fail(s->db, "adding functions");
 }
 

@@ -12,7 +12,7 @@ static void put_broker(struct database *s, const struct image *img, int32_t node
 {
     const struct image_broker *b = image_find_broker(img, node_id);
     DATABASE_DELETE(s, endpoints, DB_INT(node_id));
-    if (b == NULL) {
+    if (b == nullptr) {
         DATABASE_DELETE(s, brokers, DB_INT(node_id));
         return;
     }
@@ -64,7 +64,7 @@ static void bind_reports(sqlite3_stmt *st, int at, const struct image_partition 
 static void put_partition(struct database *s, const struct image_topic *t, int32_t index)
 {
     const struct image_partition *p = image_find_partition(t, index);
-    CHECK(p != NULL);
+    CHECK(p != nullptr);
     sqlite3_stmt *st = s->tables[TABLE_partitions].put;
     database_bind_blob(st, 1, MAP_KEY(t->id));
     sqlite3_bind_int(st, 2, index);
@@ -90,7 +90,7 @@ static void put_partition(struct database *s, const struct image_topic *t, int32
 static void put_partition_row(struct database *s, const struct change *c, const struct image *img)
 {
     const struct image_topic *t = image_find_topic_by_id(img, c->topic_id);
-    if (t != NULL && c->partition < t->partitions_count)
+    if (t != nullptr && c->partition < t->partitions_count)
         put_partition(s, t, c->partition);
     /* else: the topic was deleted later in the same entry, and that change removes the rows */
 }
@@ -100,8 +100,8 @@ static void put_topic(struct database *s, const struct image *img, struct uuid i
     const struct image_topic *t = image_find_topic_by_id(img, id);
     DATABASE_DELETE(s, partitions, DB_UUID(id));
     database_put_mirrored(s, id, t);
-    put_configs(s, MAP_KEY(id), t ? t->configs : NULL, t ? t->configs_count : 0);
-    if (t == NULL) {
+    put_configs(s, MAP_KEY(id), t ? t->configs : nullptr, t ? t->configs_count : 0);
+    if (t == nullptr) {
         DATABASE_DELETE(s, topics, DB_UUID(id));
         DATABASE_DELETE(s, tiers, DB_UUID(id));
         return;
@@ -123,7 +123,7 @@ static void put_resource(struct database *s, const struct image *img, const stru
 {
     const struct image_resource *r = image_find_resource(img, (int8_t)c->number, c->key);
     DATABASE_DELETE(s, resource_configs, DB_INT(c->number), DB_TEXT(c->key));
-    for (int i = 0; r != NULL && i < r->configs_count; i++)
+    for (int i = 0; r != nullptr && i < r->configs_count; i++)
         DATABASE_PUT(s, resource_configs, DB_INT(c->number), DB_TEXT(c->key),
                      DB_TEXT(r->configs[i].name), DB_TEXT(r->configs[i].value));
 }
@@ -250,7 +250,7 @@ static void keep_offsets(struct database *s, const struct change *c, const struc
     struct buffer ids = {0};
     struct map named = {0}; /* a later topic of the same name has no offsets yet */
     for (char id[UUID_TEXT_SIZE]; c < end; c++) {
-        if (!is_of_deleted_topic(c) || map_put(&named, c->topic, s) != NULL ||
+        if (!is_of_deleted_topic(c) || map_put(&named, c->topic, s) != nullptr ||
             uuid_is_zero(c->topic_id))
             continue;
         uuid_to_text(c->topic_id, id);

@@ -22,13 +22,13 @@
 
 sqlite3 *database_connect(struct database *s)
 {
-    sqlite3 *db = NULL;
+    sqlite3 *db = nullptr;
     int flags = SQLITE_OPEN_READONLY | SQLITE_OPEN_NOMUTEX;
     if (sqlite3_open_v2(s->path, &db, flags, page_checks_vfs(s->checks)) != SQLITE_OK) {
         LOG_WARN("could not open the metadata database for reading", "path=%s error=\"%s\"",
                  s->path, sqlite3_errmsg(db));
         sqlite3_close(db);
-        return NULL;
+        return nullptr;
     }
     sqlite3_busy_timeout(db, 5000);
     return db;
@@ -36,20 +36,20 @@ sqlite3 *database_connect(struct database *s)
 
 int database_disconnect(sqlite3 *db)
 {
-    for (sqlite3_stmt *st; db != NULL && (st = sqlite3_next_stmt(db, NULL)) != NULL;)
+    for (sqlite3_stmt *st; db != nullptr && (st = sqlite3_next_stmt(db, nullptr)) != nullptr;)
         sqlite3_finalize(st);
     return sqlite3_close(db);
 }
 
 bool database_lacks_table(sqlite3 *db, const char *name)
 {
-    return sqlite3_table_column_metadata(db, "main", name, NULL, NULL, NULL, NULL, NULL, NULL) ==
-           SQLITE_ERROR;
+    return sqlite3_table_column_metadata(db, "main", name, nullptr, nullptr, nullptr, nullptr,
+                                         nullptr, nullptr) == SQLITE_ERROR;
 }
 
 void *database_keep(void *items, size_t size, struct arena *arena)
 {
-    void *kept = size > 0 ? memcpy(arena_need(arena, size), items, size) : NULL;
+    void *kept = size > 0 ? memcpy(arena_need(arena, size), items, size) : nullptr;
     free(items);
     return kept;
 }
@@ -87,7 +87,7 @@ static bool reader_prepare(struct database_reader *r)
     };
     for (size_t i = 0; i < ARRAY_COUNT(list); i++) {
         if (sqlite3_prepare_v3(r->db, list[i].sql, -1, SQLITE_PREPARE_PERSISTENT, list[i].statement,
-                               NULL) != SQLITE_OK) {
+                               nullptr) != SQLITE_OK) {
             LOG_WARN("could not read the metadata database", "error=\"%s\"", sqlite3_errmsg(r->db));
             return false;
         }
@@ -97,19 +97,19 @@ static bool reader_prepare(struct database_reader *r)
 
 static struct database_reader *reader_borrow(struct database *s)
 {
-    struct database_reader *r = NULL;
+    struct database_reader *r = nullptr;
     mutex_lock(&s->lock);
     if (s->readers_count > 0)
         r = s->readers[--s->readers_count];
     mutex_unlock(&s->lock);
-    if (r != NULL)
+    if (r != nullptr)
         return r;
     r = mem_zalloc(sizeof(*r));
     r->db = database_connect(s);
-    if (r->db != NULL && reader_prepare(r))
+    if (r->db != nullptr && reader_prepare(r))
         return r;
     reader_free(r);
-    return NULL;
+    return nullptr;
 }
 
 /* Returns the connection. The result is 0 or -EIO, depending on how the statement ended. */
@@ -153,7 +153,7 @@ int database_read_offset(struct database *s, struct slice group, struct slice to
     *out = (struct committed_offset){
         .topic = topic, .partition = partition, .offset = -1, .leader_epoch = -1};
     struct database_reader *r = reader_borrow(s);
-    if (r == NULL)
+    if (r == nullptr)
         return -EIO;
     database_bind_text(r->offset, 1, group);
     database_bind_text(r->offset, 2, topic);
@@ -180,16 +180,16 @@ static int read_offsets(struct database *s, struct database_reader *r, sqlite3_s
 int database_read_offsets(struct database *s, struct slice group, struct arena *arena,
                           struct committed_offset **out, int *count)
 {
-    *out = NULL;
+    *out = nullptr;
     *count = 0;
     struct database_reader *r = reader_borrow(s);
-    return r == NULL ? -EIO : read_offsets(s, r, r->offsets, group, arena, out, count);
+    return r == nullptr ? -EIO : read_offsets(s, r, r->offsets, group, arena, out, count);
 }
 
 int database_each_offset(struct database *s, database_offset_found *found, void *arg)
 {
     struct database_reader *r = reader_borrow(s);
-    if (r == NULL)
+    if (r == nullptr)
         return -EIO;
     sqlite3_stmt *st = r->each_offset;
     int rc;
@@ -205,17 +205,17 @@ int database_each_offset(struct database *s, database_offset_found *found, void 
 int database_read_pending_offsets(struct database *s, struct slice group, struct arena *arena,
                                   struct committed_offset **out, int *count)
 {
-    *out = NULL;
+    *out = nullptr;
     *count = 0;
     struct database_reader *r = reader_borrow(s);
-    return r == NULL ? -EIO : read_offsets(s, r, r->pending, group, arena, out, count);
+    return r == nullptr ? -EIO : read_offsets(s, r, r->pending, group, arena, out, count);
 }
 
 int database_read_txn(struct database *s, struct slice id, struct arena *arena, struct slice *blob)
 {
     *blob = SLICE_NULL;
     struct database_reader *r = reader_borrow(s);
-    if (r == NULL)
+    if (r == nullptr)
         return -EIO;
     database_bind_text(r->txn, 1, id);
     int rc = sqlite3_step(r->txn);
@@ -227,10 +227,10 @@ int database_read_txn(struct database *s, struct slice id, struct arena *arena, 
 int database_list_txns(struct database *s, int state_min, int state_max, struct arena *arena,
                        struct stored_txn **out, int *count)
 {
-    *out = NULL;
+    *out = nullptr;
     *count = 0;
     struct database_reader *r = reader_borrow(s);
-    if (r == NULL)
+    if (r == nullptr)
         return -EIO;
     VEC(struct stored_txn) list = {0};
     sqlite3_bind_int(r->txns, 1, state_min);
@@ -266,7 +266,7 @@ int database_read_group(struct database *s, struct slice group, struct arena *ar
 {
     *blob = SLICE_NULL;
     struct database_reader *r = reader_borrow(s);
-    if (r == NULL)
+    if (r == nullptr)
         return -EIO;
     database_bind_text(r->group, 1, group);
     int rc = sqlite3_step(r->group);
@@ -280,10 +280,10 @@ int database_read_group(struct database *s, struct slice group, struct arena *ar
 
 int database_list_groups(struct database *s, struct arena *arena, struct slice **ids, int *count)
 {
-    *ids = NULL;
+    *ids = nullptr;
     *count = 0;
     struct database_reader *r = reader_borrow(s);
-    if (r == NULL)
+    if (r == nullptr)
         return -EIO;
     VEC(struct slice) list = {0};
     int rc;
@@ -296,7 +296,7 @@ int database_list_groups(struct database *s, struct arena *arena, struct slice *
 int database_each_group(struct database *s, database_group_found *found, void *arg)
 {
     struct database_reader *r = reader_borrow(s);
-    if (r == NULL)
+    if (r == nullptr)
         return -EIO;
     int rc;
     struct buffer whole = {0};
@@ -315,7 +315,7 @@ int database_each_removal(struct database *s, int32_t node_id, database_removal_
                           void *arg)
 {
     struct database_reader *r = reader_borrow(s);
-    if (r == NULL)
+    if (r == nullptr)
         return -EIO;
     int rc;
     sqlite3_bind_int(r->removals, 1, node_id);

@@ -94,7 +94,7 @@ void database_take_over(struct database *s, int32_t node_id, bool own_log)
                       RESOURCE_BROKER, SLICE_ARG(BROKER_DRAIN));
     buffer_append(&sql, "COMMIT", sizeof("COMMIT"));
     bool told = false;
-    while (sqlite3_exec(s->db, (const char *)sql.data, NULL, NULL, NULL) != SQLITE_OK) {
+    while (sqlite3_exec(s->db, (const char *)sql.data, nullptr, nullptr, nullptr) != SQLITE_OK) {
         if (!database_lacks_room(s))
             database_fail(s->db, "take over");
         database_roll_back(s);

@@ -118,7 +118,7 @@ bool database_refuses(struct database *s, struct slice command)
 {
     struct command c;
     struct arena arena;
-    if (s == NULL || atomic_load(&s->bytes) < most(s))
+    if (s == nullptr || atomic_load(&s->bytes) < most(s))
         return false;
     measure(s); /* rows may have been deleted since the last measurement */
     if (atomic_load(&s->bytes) < most(s))

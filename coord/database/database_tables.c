@@ -30,7 +30,7 @@ static void table_open(struct database *s, enum table_id table, sqlite3_stmt *co
         t->deletes[t->keys_count++] = database_prepare(s->db, remove);
     }
     CHECK(t->keys_count > 0);
-    CHECK(ROW_KINDS[table] == NULL || ROW_KINDS[table]->fields_count == count);
+    CHECK(ROW_KINDS[table] == nullptr || ROW_KINDS[table]->fields_count == count);
     put = sqlite3_mprintf("%z)", put);
     t->put = database_prepare(s->db, put);
     sqlite3_free(put);
@@ -90,9 +90,9 @@ void database_put_row(struct database *s, const struct image *img, enum table_id
 {
     const struct database_table *t = &s->tables[table];
     const void *row = image_find_row(img, table, key);
-    sqlite3_stmt *st = row != NULL ? t->put : t->deletes[t->keys_count - 1];
+    sqlite3_stmt *st = row != nullptr ? t->put : t->deletes[t->keys_count - 1];
     for (int i = 0; i < sqlite3_bind_parameter_count(st); i++)
-        bind_value(st, i + 1, value_of(row != NULL ? row : key, &ROW_KINDS[table]->fields[i]));
+        bind_value(st, i + 1, value_of(row != nullptr ? row : key, &ROW_KINDS[table]->fields[i]));
     CHECK(!database_step(s->db, st));
 }
 

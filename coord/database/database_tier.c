@@ -5,7 +5,7 @@
 void database_put_tier(struct database *s, const struct image *img, const struct change *c)
 {
     const struct image_topic *topic = image_find_topic_by_id(img, c->topic_id);
-    if (topic == NULL) /* it was deleted later in the same entry */
+    if (topic == nullptr) /* it was deleted later in the same entry */
         return;
     const struct image_tier *head = topic->partitions[c->partition].tier;
     DATABASE_PUT(s, tiers, DB_UUID(c->topic_id), DB_INT(c->partition), DB_INT(head->version),

@@ -63,13 +63,13 @@ static void file_close(struct events_table *t)
 {
     sqlite3_finalize(t->insert);
     sqlite3_close(t->db);
-    t->insert = NULL;
-    t->db = NULL;
+    t->insert = nullptr;
+    t->db = nullptr;
 }
 
 void events_table_free(struct events_table *t)
 {
-    if (t != NULL)
+    if (t != nullptr)
         file_close(t);
     free(t);
 }
@@ -97,15 +97,15 @@ static bool fail(struct events_table *t)
 
 static bool run(struct events_table *t, const char *sql)
 {
-    return sqlite3_exec(t->db, sql, NULL, NULL, NULL) == SQLITE_OK;
+    return sqlite3_exec(t->db, sql, nullptr, nullptr, nullptr) == SQLITE_OK;
 }
 
 /* Returns -1 after an error. */
 static int64_t number_of(struct events_table *t, const char *sql)
 {
-    sqlite3_stmt *s = NULL;
-    bool found =
-        sqlite3_prepare_v2(t->db, sql, -1, &s, NULL) == SQLITE_OK && sqlite3_step(s) == SQLITE_ROW;
+    sqlite3_stmt *s = nullptr;
+    bool found = sqlite3_prepare_v2(t->db, sql, -1, &s, nullptr) == SQLITE_OK &&
+                 sqlite3_step(s) == SQLITE_ROW;
     int64_t number = found ? sqlite3_column_int64(s, 0) : -1;
     sqlite3_finalize(s);
     return number;
@@ -117,22 +117,22 @@ static bool file_try(struct events_table *t)
     int fd = open(t->path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd >= 0)
         close(fd);
-    return sqlite3_open_v2(t->path, &t->db, SQLITE_OPEN_READWRITE, NULL) == SQLITE_OK &&
+    return sqlite3_open_v2(t->path, &t->db, SQLITE_OPEN_READWRITE, nullptr) == SQLITE_OK &&
            sqlite3_busy_timeout(t->db, 1000) == SQLITE_OK && run(t, SCHEMA) &&
            (t->rows = number_of(t, "SELECT count(*) FROM events")) >= 0 &&
            sqlite3_prepare_v2(t->db,
                               "INSERT INTO events (" COLUMNS
                               ") VALUES (?, ?, nullif(?, -1), ?, nullif(?, -1), "
                               "?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
-                              -1, &t->insert, NULL) == SQLITE_OK;
+                              -1, &t->insert, nullptr) == SQLITE_OK;
 }
 
 static bool file_open(struct events_table *t)
 {
-    for (int tries = 0; t->db == NULL && tries < 2; tries++)
+    for (int tries = 0; t->db == nullptr && tries < 2; tries++)
         if (!file_try(t) && !fail(t))
             break;
-    return t->db != NULL;
+    return t->db != nullptr;
 }
 
 /* --- Writing --- */
@@ -148,7 +148,7 @@ void events_table_add(struct events_table *t, const struct events_row *row, int3
     const struct slice *texts[] = EVENTS_ROW_TEXTS(row);
     if (t->added++ == 0 && file_open(t) && !run(t, "BEGIN"))
         fail(t);
-    if (t->db == NULL)
+    if (t->db == nullptr)
         return;
     sqlite3_bind_int64(t->insert, AT_TIME, row->time_ms);
     sqlite3_bind_int(t->insert, AT_NODE, row->node);
@@ -189,7 +189,7 @@ int64_t events_table_commit(struct events_table *t)
 {
     int64_t added = t->added;
     t->added = 0;
-    if (added == 0 || t->db == NULL)
+    if (added == 0 || t->db == nullptr)
         return added;
     if (!trim(t) || !run(t, "COMMIT")) {
         fail(t);
@@ -205,7 +205,7 @@ int64_t events_table_commit(struct events_table *t)
 static int32_t numbers_count(const char *list, int32_t only)
 {
     uint64_t count = 0;
-    for (char *end = NULL; end == NULL || *end == ','; list = end + 1) {
+    for (char *end = nullptr; end == nullptr || *end == ','; list = end + 1) {
         uint64_t first = strtoull(list, &end, 10);
         uint64_t last = *end == '-' ? strtoull(end + 1, &end, 10) : first;
         count += only < 0 ? last - first + 1 : first <= (uint64_t)only && (uint64_t)only <= last;
@@ -251,7 +251,7 @@ static struct events_row row_read(sqlite3_stmt *s)
     struct slice *texts[] = EVENTS_ROW_TEXTS(&row);
     for (int i = 0; i < (int)ARRAY_COUNT(texts); i++) {
         const char *text = (const char *)sqlite3_column_text(s, AT_TEXTS + i);
-        *texts[i] = slice_from_text(text != NULL ? text : "");
+        *texts[i] = slice_from_text(text != nullptr ? text : "");
     }
     return row;
 }
@@ -279,11 +279,11 @@ int64_t events_table_find(struct events_table *t, const struct node_facts_reques
     const char *sql =
         q->forwards ? FIND " AND id > ?5 ORDER BY id" : FIND " AND id < ?5 ORDER BY id DESC";
     struct map kinds = {0};
-    sqlite3_stmt *s = NULL;
+    sqlite3_stmt *s = nullptr;
     if (!file_open(t))
         return -1;
     int64_t newest = number_of(t, "SELECT max(seq) FROM sqlite_sequence");
-    if (newest < 0 || sqlite3_prepare_v2(t->db, sql, -1, &s, NULL) != SQLITE_OK) {
+    if (newest < 0 || sqlite3_prepare_v2(t->db, sql, -1, &s, nullptr) != SQLITE_OK) {
         fail(t);
         return -1;
     }
@@ -296,7 +296,7 @@ int64_t events_table_find(struct events_table *t, const struct node_facts_reques
         struct events_row row = row_read(s);
         int32_t of = node_at(s, AT_COPY_OF);
         if ((of != EVENTS_ORIGINAL &&
-             (answered == NULL || ids_contain(answered, answered_count, of))) ||
+             (answered == nullptr || ids_contain(answered, answered_count, of))) ||
             !reduce(&row, q, arena) || kind_count(&kinds, row.kind) > q->limit)
             continue;
         row_keep(&row, arena, out);

@@ -116,8 +116,8 @@ static int checked_open(sqlite3_vfs *vfs, const char *path, sqlite3_file *file, 
 struct page_checks *page_checks_new(void)
 {
     struct page_checks *checks = mem_zalloc(sizeof(*checks));
-    checks->real = sqlite3_vfs_find(NULL);
-    CHECK(checks->real != NULL);
+    checks->real = sqlite3_vfs_find(nullptr);
+    CHECK(checks->real != nullptr);
     mutex_init(&checks->database.lock);
     mutex_init(&checks->wal.lock);
     snprintf(checks->name, sizeof(checks->name), "checks-%p", (void *)checks);
@@ -131,7 +131,7 @@ struct page_checks *page_checks_new(void)
 
 void page_checks_free(struct page_checks *checks)
 {
-    if (checks == NULL)
+    if (checks == nullptr)
         return;
     sqlite3_vfs_unregister(&checks->vfs);
     vec_deinit(&checks->database.of);

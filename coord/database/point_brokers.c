@@ -31,7 +31,7 @@ static bool has(const struct ids *ids, int32_t id)
 static struct ids ids_of(const unsigned char *text)
 {
     struct ids ids = {0};
-    for (char *at = (char *)text; at != NULL && *at >= '0' && *at <= '9'; at += *at == ',')
+    for (char *at = (char *)text; at != nullptr && *at >= '0' && *at <= '9'; at += *at == ',')
         vec_push(&ids.list, (int32_t)strtol(at, &at, 10));
     return ids;
 }
@@ -90,14 +90,14 @@ static bool log_place(const struct succession *s, struct point_log *log, size_t 
 
 static bool logs_place(sqlite3 *db, const struct succession *s, struct point_file *file)
 {
-    sqlite3_stmt *row = NULL, *update = NULL;
+    sqlite3_stmt *row = nullptr, *update = nullptr;
     bool ok = sqlite3_prepare_v2(
                   db, "SELECT replicas, removing FROM partitions WHERE topic_id=? AND partition=?",
-                  -1, &row, NULL) == SQLITE_OK &&
+                  -1, &row, nullptr) == SQLITE_OK &&
               sqlite3_prepare_v2(db,
                                  "UPDATE partitions SET replicas=?3, adding='', removing='',"
                                  " successor=-1 WHERE topic_id=?1 AND partition=?2",
-                                 -1, &update, NULL) == SQLITE_OK;
+                                 -1, &update, nullptr) == SQLITE_OK;
     for (size_t i = 0; ok && i < file->logs.count; i++)
         ok = log_place(s, &file->logs.items[i], i, row, update);
     sqlite3_finalize(row);
@@ -126,7 +126,7 @@ static bool brokers_write(sqlite3 *db, const struct succession *s)
                       i == 0 ? "configs" : "resource_configs", s->all.list.count,
                       s->all.list.count);
     buffer_append(&sql, "COMMIT", sizeof("COMMIT"));
-    bool ok = sqlite3_exec(db, (const char *)sql.data, NULL, NULL, NULL) == SQLITE_OK;
+    bool ok = sqlite3_exec(db, (const char *)sql.data, nullptr, nullptr, nullptr) == SQLITE_OK;
     buffer_deinit(&sql);
     return ok;
 }
@@ -136,7 +136,7 @@ int point_brokers_replace(const char *path, struct point_file *file, const int32
 {
     struct succession s = {0};
     struct ids former = {{.items = file->brokers.items, .count = file->brokers.count}};
-    sqlite3 *db = NULL;
+    sqlite3 *db = nullptr;
     FOR_EACH (id, ids, count) {
         if (!has(&former, *id))
             vec_push(&s.fresh.list, *id);
@@ -145,8 +145,8 @@ int point_brokers_replace(const char *path, struct point_file *file, const int32
     FOR_EACH (id, former.list.items, former.list.count)
         if (!has(&s.all, *id))
             vec_push(&s.gone.list, *id);
-    bool ok = sqlite3_open_v2(path, &db, SQLITE_OPEN_READWRITE, NULL) == SQLITE_OK &&
-              sqlite3_exec(db, "BEGIN", NULL, NULL, NULL) == SQLITE_OK &&
+    bool ok = sqlite3_open_v2(path, &db, SQLITE_OPEN_READWRITE, nullptr) == SQLITE_OK &&
+              sqlite3_exec(db, "BEGIN", nullptr, nullptr, nullptr) == SQLITE_OK &&
               logs_place(db, &s, file) && brokers_write(db, &s);
     if (!ok)
         snprintf(file->reason, POINT_REASON_SIZE, "the metadata's copy: %s", sqlite3_errmsg(db));

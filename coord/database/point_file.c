@@ -74,7 +74,7 @@ static int end(sqlite3 *db, bool ok, char reason[POINT_REASON_SIZE])
 
 static bool read_head(sqlite3 *db, struct point_file *out)
 {
-    sqlite3_stmt *row = NULL;
+    sqlite3_stmt *row = nullptr;
     bool ok = sqlite3_prepare_v2(db,
                                  "SELECT (SELECT value FROM cluster WHERE key='applied_index'),"
                                  " (SELECT value FROM cluster WHERE key='cluster_id'),"
@@ -85,7 +85,7 @@ static bool read_head(sqlite3 *db, struct point_file *out)
                                  " (SELECT value FROM resource_configs"
                                  "  WHERE kind=?1 AND name='" RESTORED_FROM_MS "')"
                                  " FROM brokers",
-                                 -1, &row, NULL) == SQLITE_OK &&
+                                 -1, &row, nullptr) == SQLITE_OK &&
               sqlite3_bind_int(row, 1, RESOURCE_TIER) == SQLITE_OK;
     while (ok && sqlite3_step(row) == SQLITE_ROW) {
         struct slice id = database_column(row, 1), stores = database_column(row, 4), first;
@@ -110,11 +110,11 @@ static int32_t items_count(struct slice list)
 
 static bool read_logs(sqlite3 *db, bool with_heads, struct point_file *out)
 {
-    sqlite3_stmt *row = NULL;
+    sqlite3_stmt *row = nullptr;
     bool ok = (!database_lacks_table(db, "point_logs") ||
-               sqlite3_exec(db, "PRAGMA temp_store=MEMORY; CREATE TEMP" POINT_LOGS, NULL, NULL,
-                            NULL) == SQLITE_OK) &&
-              sqlite3_prepare_v2(db, LOGS, -1, &row, NULL) == SQLITE_OK;
+               sqlite3_exec(db, "PRAGMA temp_store=MEMORY; CREATE TEMP" POINT_LOGS, nullptr,
+                            nullptr, nullptr) == SQLITE_OK) &&
+              sqlite3_prepare_v2(db, LOGS, -1, &row, nullptr) == SQLITE_OK;
     while (ok && sqlite3_step(row) == SQLITE_ROW) {
         struct slice name = database_column(row, 0), id = database_column(row, 1);
         ok = id.size == sizeof(struct uuid) && name.size > 0 && !memchr(name.data, '/', name.size);
@@ -148,15 +148,15 @@ static bool read_logs(sqlite3 *db, bool with_heads, struct point_file *out)
 
 static bool read_gone(sqlite3 *db, const char *table, const char *sql, struct point_file *out)
 {
-    sqlite3_stmt *row = NULL;
+    sqlite3_stmt *row = nullptr;
     if (database_lacks_table(db, table))
         return true;
-    bool ok = sqlite3_prepare_v2(db, sql, -1, &row, NULL) == SQLITE_OK;
+    bool ok = sqlite3_prepare_v2(db, sql, -1, &row, nullptr) == SQLITE_OK;
     while (ok && sqlite3_step(row) == SQLITE_ROW) {
         struct slice id = database_column(row, 0), name = database_column(row, 1);
         if (id.size != sizeof(struct uuid))
             continue;
-        struct point_gone gone = {.name = name.size > 0 ? slice_to_text(name) : NULL};
+        struct point_gone gone = {.name = name.size > 0 ? slice_to_text(name) : nullptr};
         memcpy(&gone.topic_id, id.data, id.size);
         vec_push(&out->gone, gone);
     }
@@ -165,9 +165,9 @@ static bool read_gone(sqlite3 *db, const char *table, const char *sql, struct po
 
 int point_file_read(const char *path, bool with_heads, struct point_file *out)
 {
-    sqlite3 *db = NULL;
+    sqlite3 *db = nullptr;
     *out = (struct point_file){0};
-    bool ok = sqlite3_open_v2(path, &db, SQLITE_OPEN_READONLY, NULL) == SQLITE_OK &&
+    bool ok = sqlite3_open_v2(path, &db, SQLITE_OPEN_READONLY, nullptr) == SQLITE_OK &&
               read_head(db, out) && read_logs(db, with_heads, out) &&
               read_gone(db, "deleted_topics", "SELECT topic_id, name FROM deleted_topics", out) &&
               read_gone(db, "removals", "SELECT topic_id, '' FROM removals WHERE node_id<0", out);
@@ -176,14 +176,14 @@ int point_file_read(const char *path, bool with_heads, struct point_file *out)
 
 int point_file_listeners(const char *path, int brokers_max, struct point_listeners *out)
 {
-    sqlite3 *db = NULL;
-    sqlite3_stmt *row = NULL;
-    bool ok = sqlite3_open_v2(path, &db, SQLITE_OPEN_READONLY, NULL) == SQLITE_OK &&
+    sqlite3 *db = nullptr;
+    sqlite3_stmt *row = nullptr;
+    bool ok = sqlite3_open_v2(path, &db, SQLITE_OPEN_READONLY, nullptr) == SQLITE_OK &&
               sqlite3_prepare_v2(db,
                                  "SELECT host, port, security_protocol FROM endpoints WHERE node_id"
                                  " IN (SELECT node_id FROM brokers ORDER BY fenced LIMIT ?)"
                                  " ORDER BY position, node_id",
-                                 -1, &row, NULL) == SQLITE_OK &&
+                                 -1, &row, nullptr) == SQLITE_OK &&
               sqlite3_bind_int(row, 1, brokers_max) == SQLITE_OK;
     while (ok && sqlite3_step(row) == SQLITE_ROW) {
         struct slice host = database_column(row, 0);
@@ -198,10 +198,10 @@ int point_file_listeners(const char *path, int brokers_max, struct point_listene
 int point_file_topic(const char *path, const char *topic, struct arena *arena,
                      struct point_rows *out)
 {
-    sqlite3 *db = NULL;
-    sqlite3_stmt *row = NULL;
-    bool ok = sqlite3_open_v2(path, &db, SQLITE_OPEN_READONLY, NULL) == SQLITE_OK &&
-              sqlite3_prepare_v2(db, OF_TOPIC, -1, &row, NULL) == SQLITE_OK &&
+    sqlite3 *db = nullptr;
+    sqlite3_stmt *row = nullptr;
+    bool ok = sqlite3_open_v2(path, &db, SQLITE_OPEN_READONLY, nullptr) == SQLITE_OK &&
+              sqlite3_prepare_v2(db, OF_TOPIC, -1, &row, nullptr) == SQLITE_OK &&
               sqlite3_bind_text(row, 1, topic, -1, SQLITE_STATIC) == SQLITE_OK;
     while (ok && sqlite3_step(row) == SQLITE_ROW) {
         struct point_row found = {.kind = (enum point_row_kind)sqlite3_column_int(row, 0),
@@ -216,16 +216,16 @@ int point_file_topic(const char *path, const char *topic, struct arena *arena,
 
 bool point_file_has_secrets(const char *path, bool (*is_secret)(struct slice name))
 {
-    sqlite3 *db = NULL;
-    sqlite3_stmt *row = NULL;
+    sqlite3 *db = nullptr;
+    sqlite3_stmt *row = nullptr;
     char reason[POINT_REASON_SIZE];
     bool lacks =
-        sqlite3_open_v2(path, &db, SQLITE_OPEN_READONLY, NULL) == SQLITE_OK &&
+        sqlite3_open_v2(path, &db, SQLITE_OPEN_READONLY, nullptr) == SQLITE_OK &&
         sqlite3_prepare_v2(db,
                            "SELECT NULL FROM users UNION SELECT NULL FROM delegation_tokens"
                            " UNION SELECT name FROM configs WHERE length(topic_id)=0"
                            " UNION SELECT name FROM resource_configs WHERE kind=?",
-                           -1, &row, NULL) == SQLITE_OK &&
+                           -1, &row, nullptr) == SQLITE_OK &&
         sqlite3_bind_int(row, 1, RESOURCE_BROKER) == SQLITE_OK;
     while (lacks && sqlite3_step(row) == SQLITE_ROW)
         lacks = sqlite3_column_type(row, 0) != SQLITE_NULL && !is_secret(database_column(row, 0));
@@ -251,9 +251,9 @@ void point_file_deinit(struct point_file *file)
 
 static bool run(sqlite3 *db, const char *sql, int64_t number)
 {
-    sqlite3_stmt *s = NULL;
+    sqlite3_stmt *s = nullptr;
     bool ok =
-        sqlite3_prepare_v2(db, sql, -1, &s, NULL) == SQLITE_OK &&
+        sqlite3_prepare_v2(db, sql, -1, &s, nullptr) == SQLITE_OK &&
         (sqlite3_bind_parameter_count(s) == 0 || sqlite3_bind_int64(s, 1, number) == SQLITE_OK) &&
         sqlite3_step(s) == SQLITE_DONE;
     sqlite3_finalize(s);
@@ -271,13 +271,13 @@ static bool set(sqlite3 *db, const char *name, int64_t value)
 
 int point_file_save(const char *path, struct point_file *file)
 {
-    sqlite3 *db = NULL;
-    sqlite3_stmt *s = NULL;
-    bool ok = sqlite3_open_v2(path, &db, SQLITE_OPEN_READWRITE, NULL) == SQLITE_OK &&
+    sqlite3 *db = nullptr;
+    sqlite3_stmt *s = nullptr;
+    bool ok = sqlite3_open_v2(path, &db, SQLITE_OPEN_READWRITE, nullptr) == SQLITE_OK &&
               run(db, "PRAGMA synchronous=OFF", 0) && run(db, "BEGIN", 0) &&
               run(db, "CREATE" POINT_LOGS, 0) &&
-              sqlite3_prepare_v2(db, "INSERT INTO point_logs VALUES(?,?,?,?,?,?)", -1, &s, NULL) ==
-                  SQLITE_OK;
+              sqlite3_prepare_v2(db, "INSERT INTO point_logs VALUES(?,?,?,?,?,?)", -1, &s,
+                                 nullptr) == SQLITE_OK;
     FOR_EACH (log, file->logs.items, file->logs.count) {
         if (!ok)
             break;
@@ -295,13 +295,13 @@ int point_file_save(const char *path, struct point_file *file)
 
 static bool fill_ends(sqlite3 *db, const struct point_file *file)
 {
-    sqlite3_stmt *s = NULL;
+    sqlite3_stmt *s = nullptr;
     bool ok =
         run(db,
             "CREATE TEMP TABLE ends(topic_id, name, partition, log_start, log_end, node, tiered,"
             " drops_head, keeps_records, UNIQUE(topic_id, partition), UNIQUE(name, partition))",
             0) &&
-        sqlite3_prepare_v2(db, "INSERT INTO ends VALUES(?,?,?,?,?,?,?,?,?)", -1, &s, NULL) ==
+        sqlite3_prepare_v2(db, "INSERT INTO ends VALUES(?,?,?,?,?,?,?,?,?)", -1, &s, nullptr) ==
             SQLITE_OK;
     FOR_EACH (log, file->logs.items, ok ? file->logs.count : 0) {
         sqlite3_bind_blob(s, 1, &log->topic_id, sizeof(log->topic_id), SQLITE_STATIC);
@@ -343,13 +343,13 @@ static bool fence_one(sqlite3_stmt *row, sqlite3_stmt *update)
  * Its epoch may be any later one, so each id gets the last. Open transactions time out at once. */
 static bool fence_producers(sqlite3 *db)
 {
-    sqlite3_stmt *row = NULL, *update = NULL;
+    sqlite3_stmt *row = nullptr, *update = nullptr;
     bool ok = sqlite3_prepare_v2(db, "SELECT transactional_id, value FROM transactions", -1, &row,
-                                 NULL) == SQLITE_OK &&
+                                 nullptr) == SQLITE_OK &&
               sqlite3_prepare_v2(db,
                                  "UPDATE transactions SET producer_epoch=?, value=?"
                                  " WHERE transactional_id=?",
-                                 -1, &update, NULL) == SQLITE_OK;
+                                 -1, &update, nullptr) == SQLITE_OK;
     while (ok && sqlite3_step(row) == SQLITE_ROW)
         ok = fence_one(row, update);
     ok = sqlite3_finalize(row) == SQLITE_OK && ok;
@@ -359,8 +359,8 @@ static bool fence_producers(sqlite3 *db)
 
 int point_file_settle(const char *path, struct point_file *file, int32_t node_id)
 {
-    sqlite3 *db = NULL;
-    bool ok = sqlite3_open_v2(path, &db, SQLITE_OPEN_READWRITE, NULL) == SQLITE_OK &&
+    sqlite3 *db = nullptr;
+    bool ok = sqlite3_open_v2(path, &db, SQLITE_OPEN_READWRITE, nullptr) == SQLITE_OK &&
               run(db, "PRAGMA temp_store=MEMORY", 0) && run(db, "BEGIN", 0) &&
               fill_ends(db, file) && run(db, ADD_HEADS, 0) && run(db, DROP_HEADS, 0) &&
               run(db, KEEP_RECORDS, 0);
@@ -381,8 +381,8 @@ int point_file_settle(const char *path, struct point_file *file, int32_t node_id
 
 int point_file_set_read_only(const char *path, char reason[POINT_REASON_SIZE])
 {
-    sqlite3 *db = NULL;
-    bool ok = sqlite3_open_v2(path, &db, SQLITE_OPEN_READWRITE, NULL) == SQLITE_OK &&
+    sqlite3 *db = nullptr;
+    bool ok = sqlite3_open_v2(path, &db, SQLITE_OPEN_READWRITE, nullptr) == SQLITE_OK &&
               set(db, TIER_READ_ONLY, 1);
     return end(db, ok, reason);
 }

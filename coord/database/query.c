@@ -63,18 +63,18 @@ static void on_is_secret(sqlite3_context *context, int count, sqlite3_value **va
     const struct query *q = sqlite3_user_data(context);
     const unsigned char *name = sqlite3_value_text(values[0]);
     size_t size = (size_t)sqlite3_value_bytes(values[0]);
-    sqlite3_result_int(context, name == NULL || q->is_secret(slice_of(name, size)));
+    sqlite3_result_int(context, name == nullptr || q->is_secret(slice_of(name, size)));
 }
 
 static bool query_open(struct query *q, const char *path)
 {
-    if (sqlite3_open_v2(path, &q->db, SQLITE_OPEN_READONLY, NULL) != SQLITE_OK ||
+    if (sqlite3_open_v2(path, &q->db, SQLITE_OPEN_READONLY, nullptr) != SQLITE_OK ||
         sqlite3_busy_timeout(q->db, QUERY_MS_MAX) != SQLITE_OK ||
-        sqlite3_create_function(q->db, "is_secret", 1, SQLITE_UTF8, q, on_is_secret, NULL, NULL) !=
-            SQLITE_OK ||
-        sqlite3_exec(q->db, SETUP, NULL, NULL, NULL) != SQLITE_OK)
+        sqlite3_create_function(q->db, "is_secret", 1, SQLITE_UTF8, q, on_is_secret, nullptr,
+                                nullptr) != SQLITE_OK ||
+        sqlite3_exec(q->db, SETUP, nullptr, nullptr, nullptr) != SQLITE_OK)
         return false;
-    sqlite3_drop_modules(q->db, NULL); /* some virtual tables read raw pages */
+    sqlite3_drop_modules(q->db, nullptr); /* some virtual tables read raw pages */
     sqlite3_limit(q->db, SQLITE_LIMIT_ATTACHED, 0);
     sqlite3_limit(q->db, SQLITE_LIMIT_LENGTH, VALUE_BYTES_MAX);
     sqlite3_limit(q->db, SQLITE_LIMIT_COLUMN, COLUMNS_MAX);
@@ -86,11 +86,11 @@ static bool query_open(struct query *q, const char *path)
 /* A row of EXPLAIN has the opcode in column 1, the table's page in 3, and its database in 4. */
 static bool opens_no_secrets(struct query *q, sqlite3_stmt *statement)
 {
-    sqlite3_stmt *steps = NULL, *secret = NULL;
+    sqlite3_stmt *steps = nullptr, *secret = nullptr;
     char *sql = sqlite3_mprintf("EXPLAIN %s", sqlite3_sql(statement));
     int rc = SQLITE_ERROR;
-    bool safe = sqlite3_prepare_v2(q->db, IS_SECRET, -1, &secret, NULL) == SQLITE_OK &&
-                sqlite3_prepare_v2(q->db, sql, -1, &steps, NULL) == SQLITE_OK;
+    bool safe = sqlite3_prepare_v2(q->db, IS_SECRET, -1, &secret, nullptr) == SQLITE_OK &&
+                sqlite3_prepare_v2(q->db, sql, -1, &steps, nullptr) == SQLITE_OK;
     while (safe && (rc = sqlite3_step(steps)) == SQLITE_ROW) {
         const char *opcode = (const char *)sqlite3_column_text(steps, 1);
         if (sqlite3_column_int(steps, 4) != 0 ||
@@ -110,17 +110,17 @@ static bool opens_no_secrets(struct query *q, sqlite3_stmt *statement)
 
 static bool query_prepare(struct query *q, const char *sql, sqlite3_stmt **statement)
 {
-    sqlite3_stmt *more = NULL;
+    sqlite3_stmt *more = nullptr;
     if (sqlite3_prepare_v2(q->db, sql, -1, statement, &sql) != SQLITE_OK ||
-        sqlite3_prepare_v2(q->db, sql, -1, &more, NULL) != SQLITE_OK)
+        sqlite3_prepare_v2(q->db, sql, -1, &more, nullptr) != SQLITE_OK)
         return false;
-    if (*statement == NULL || more != NULL || !sqlite3_stmt_readonly(*statement))
+    if (*statement == nullptr || more != nullptr || !sqlite3_stmt_readonly(*statement))
         q->why = "Send one SELECT.";
     else if (!sqlite3_stmt_isexplain(*statement) && !opens_no_secrets(q, *statement) &&
-             q->why == NULL)
+             q->why == nullptr)
         q->why = "The query reads a table with secrets. Name it without \"main.\".";
     sqlite3_finalize(more);
-    return q->why == NULL;
+    return q->why == nullptr;
 }
 
 static bool rows_put(const struct query *q, sqlite3_stmt *row, struct buffer *b)
@@ -159,14 +159,14 @@ enum error_code query_answer(const char *path, const char *sql,
                              struct buffer *why)
 {
     struct query q = {.is_secret = is_secret, .began_ms = clock_monotonic_ms()};
-    sqlite3_stmt *statement = NULL;
+    sqlite3_stmt *statement = nullptr;
     enum error_code err = query_open(&q, path) ? ERR_NONE : ERR_KAFKA_STORAGE_ERROR;
     if (err == ERR_NONE && !(query_prepare(&q, sql, &statement) && rows_put(&q, statement, out)))
         err = ERR_INVALID_REQUEST;
-    if (err != ERR_NONE && q.why == NULL && sqlite3_errcode(q.db) == SQLITE_NOMEM)
+    if (err != ERR_NONE && q.why == nullptr && sqlite3_errcode(q.db) == SQLITE_NOMEM)
         q.why = OUT_OF_MEMORY;
     if (err != ERR_NONE)
-        buffer_printf(why, "%s", q.why != NULL ? q.why : sqlite3_errmsg(q.db));
+        buffer_printf(why, "%s", q.why != nullptr ? q.why : sqlite3_errmsg(q.db));
     sqlite3_finalize(statement);
     sqlite3_close(q.db);
     return err;

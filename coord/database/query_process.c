@@ -71,7 +71,7 @@ static bool is_passed_on(const char *variable)
  * file. */
 static int start(const char *path, int fd, pid_t *pid)
 {
-    char *args[] = {QUERY_PROGRAM, (char *)path, NULL};
+    char *args[] = {QUERY_PROGRAM, (char *)path, nullptr};
     posix_spawn_file_actions_t files;
     posix_spawnattr_t how;
     sigset_t none, alarms;
@@ -85,10 +85,10 @@ static int start(const char *path, int fd, pid_t *pid)
     posix_spawnattr_setsigdefault(&how, &alarms);
     posix_spawnattr_setflags(&how, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
     VEC(char *) variables = {0};
-    for (char **variable = environ; *variable != NULL; variable++)
+    for (char **variable = environ; *variable != nullptr; variable++)
         if (is_passed_on(*variable))
             vec_push(&variables, *variable);
-    vec_push(&variables, NULL);
+    vec_push(&variables, nullptr);
     int rc = posix_spawn(pid, "/proc/self/exe", &files, &how, args, variables.items);
     vec_deinit(&variables);
     posix_spawnattr_destroy(&how);

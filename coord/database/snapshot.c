@@ -56,19 +56,19 @@ struct database_pin *database_pin(struct database *s)
     pin->db = database_connect(s);
     pin->whole_max = s->whole_max;
     /* A read transaction keeps the state of its first read until it ends. */
-    if (pin->db != NULL &&
-        sqlite3_exec(pin->db, "BEGIN; SELECT count(*) FROM cluster", NULL, NULL, NULL) == SQLITE_OK)
+    if (pin->db != nullptr && sqlite3_exec(pin->db, "BEGIN; SELECT count(*) FROM cluster", nullptr,
+                                           nullptr, nullptr) == SQLITE_OK)
         return pin;
-    if (pin->db != NULL)
+    if (pin->db != nullptr)
         LOG_WARN("could not hold the metadata database for a snapshot", "error=\"%s\"",
                  sqlite3_errmsg(pin->db));
     database_pin_free(pin);
-    return NULL;
+    return nullptr;
 }
 
 void database_pin_free(struct database_pin *pin)
 {
-    if (pin == NULL)
+    if (pin == nullptr)
         return;
     sqlite3_close(pin->db);
     free(pin);
@@ -79,7 +79,7 @@ void database_pin_free(struct database_pin *pin)
 static bool copy_database(sqlite3 *to, sqlite3 *from)
 {
     sqlite3_backup *backup = sqlite3_backup_init(to, "main", from, "main");
-    if (backup == NULL)
+    if (backup == nullptr)
         return false;
     int rc = sqlite3_backup_step(backup, -1);
     return sqlite3_backup_finish(backup) == SQLITE_OK && rc == SQLITE_DONE;
@@ -90,9 +90,10 @@ static int64_t bytes_of(sqlite3 *db)
 {
     static const char sql[] =
         "SELECT page_count * page_size FROM pragma_page_count, pragma_page_size";
-    sqlite3_stmt *st = NULL;
+    sqlite3_stmt *st = nullptr;
     int64_t bytes = 0;
-    if (sqlite3_prepare_v2(db, sql, -1, &st, NULL) == SQLITE_OK && sqlite3_step(st) == SQLITE_ROW)
+    if (sqlite3_prepare_v2(db, sql, -1, &st, nullptr) == SQLITE_OK &&
+        sqlite3_step(st) == SQLITE_ROW)
         bytes = sqlite3_column_int64(st, 0);
     sqlite3_finalize(st);
     return bytes;
@@ -101,7 +102,7 @@ static int64_t bytes_of(sqlite3 *db)
 /* Opens the bytes as a separate database. It may become smaller. */
 static sqlite3 *database_over(unsigned char *bytes, int64_t size, int64_t capacity)
 {
-    sqlite3 *db = NULL;
+    sqlite3 *db = nullptr;
     if (sqlite3_open(":memory:", &db) != SQLITE_OK ||
         sqlite3_deserialize(db, "main", bytes, size, capacity, 0) != SQLITE_OK)
         database_fail(db, "deserialize");
@@ -111,7 +112,7 @@ static sqlite3 *database_over(unsigned char *bytes, int64_t size, int64_t capaci
 static int64_t size_now(sqlite3 *db)
 {
     sqlite3_int64 size = 0;
-    CHECK(sqlite3_serialize(db, "main", &size, SQLITE_SERIALIZE_NOCOPY) != NULL);
+    CHECK(sqlite3_serialize(db, "main", &size, SQLITE_SERIALIZE_NOCOPY) != nullptr);
     return size;
 }
 
@@ -126,8 +127,8 @@ static int64_t without_free_pages(unsigned char *bytes, int64_t size)
     if (unused <= pages / 4)
         return size;
     sqlite3 *db = database_over(bytes, size, size);
-    if (sqlite3_exec(db, "PRAGMA journal_mode=OFF; PRAGMA temp_store=MEMORY; VACUUM", NULL, NULL,
-                     NULL) != SQLITE_OK)
+    if (sqlite3_exec(db, "PRAGMA journal_mode=OFF; PRAGMA temp_store=MEMORY; VACUUM", nullptr,
+                     nullptr, nullptr) != SQLITE_OK)
         database_fail(db, "vacuum");
     size = size_now(db);
     sqlite3_close(db);
@@ -141,7 +142,7 @@ static int64_t without_free_pages(unsigned char *bytes, int64_t size)
 int database_copy(sqlite3 *from, unsigned char **bytes, int64_t *size)
 {
     int64_t capacity = bytes_of(from);
-    *bytes = NULL;
+    *bytes = nullptr;
     *size = 0;
     if (capacity == 0)
         return MAX(sqlite3_errcode(from), SQLITE_ERROR);
@@ -153,7 +154,7 @@ int database_copy(sqlite3 *from, unsigned char **bytes, int64_t *size)
     sqlite3_close(memory);
     if (!whole) {
         free(*bytes);
-        *bytes = NULL;
+        *bytes = nullptr;
         return rc;
     }
     /* A WAL database cannot be opened from memory. So the header has to say that it is not one. */
@@ -175,7 +176,7 @@ static unsigned char *copy_surely(sqlite3 *db, int64_t *size)
                  sqlite3_errstr(rc), i);
         if (i == READ_TRIES)
             database_fail(db, "snapshot");
-        nanosleep(&pause, NULL);
+        nanosleep(&pause, nullptr);
     }
 }
 
@@ -229,14 +230,14 @@ int database_pin_encode(struct database_pin *pin, void **data, size_t *size)
     int64_t piece_max = whole ? raw_size : MIN(pin->whole_max, PIECE_BYTES);
     uint8_t *out =
         raft_malloc(SNAPSHOT_HEADER + packed_max(raw_size, piece_max) + 8 + SNAPSHOT_TRAILER);
-    CHECK(out != NULL);
+    CHECK(out != nullptr);
     size_t packed = whole ? pack(out + SNAPSHOT_HEADER, raw, raw_size)
                           : pack_pieces(out + SNAPSHOT_HEADER, raw, raw_size, piece_max);
     free(raw);
     finish(out, whole, raw_size, packed, size);
     if (*size > SNAPSHOT_FILE_MAX) {
         raft_free(out);
-        *data = NULL;
+        *data = nullptr;
         return -EFBIG;
     }
     *data = out;
@@ -285,12 +286,12 @@ static bool unpack_pieces(struct slice packed, unsigned char *to, uint64_t size)
 static unsigned char *unpack(struct slice bytes, int64_t *raw_size)
 {
     if (!database_snapshot_checksum_right(bytes) || memcmp(bytes.data, "MRS1", 4) != 0)
-        return NULL;
+        return nullptr;
     uint64_t version = wire_load(bytes.data + 4, 4);
     uint64_t size = wire_load(bytes.data + 8, 8), packed = wire_load(bytes.data + 16, 8);
     if ((version != SNAPSHOT_WHOLE && version != SNAPSHOT_PIECES) || size < 512 ||
         packed > bytes.size - SNAPSHOT_HEADER || size / LZ4_RATIO_MAX > packed)
-        return NULL;
+        return nullptr;
     unsigned char *raw = mem_alloc(size);
     struct slice body = slice_of(bytes.data + SNAPSHOT_HEADER, packed);
     if (version == SNAPSHOT_WHOLE ? unpack_block(body, raw, size)
@@ -299,7 +300,7 @@ static unsigned char *unpack(struct slice bytes, int64_t *raw_size)
         return raw;
     }
     free(raw);
-    return NULL;
+    return nullptr;
 }
 
 bool database_snapshot_intact(struct slice snapshot)
@@ -307,7 +308,7 @@ bool database_snapshot_intact(struct slice snapshot)
     int64_t size;
     unsigned char *raw = unpack(snapshot, &size);
     free(raw);
-    return raw != NULL;
+    return raw != nullptr;
 }
 
 /* Replaces the content of the database. On a full disk it waits for room, as database_apply()
@@ -327,7 +328,7 @@ int database_restore(struct database *s, struct slice snapshot)
 {
     int64_t size;
     unsigned char *raw = unpack(snapshot, &size);
-    if (raw == NULL) {
+    if (raw == nullptr) {
         LOG_ERROR("cannot read the snapshot", "size=%zu reason=malformed", snapshot.size);
         return -EBADMSG;
     }
@@ -340,8 +341,8 @@ int database_restore(struct database *s, struct slice snapshot)
 
 int database_import(struct database *s, const char *file)
 {
-    sqlite3 *db = NULL;
-    if (sqlite3_open_v2(file, &db, SQLITE_OPEN_READONLY, NULL) != SQLITE_OK) {
+    sqlite3 *db = nullptr;
+    if (sqlite3_open_v2(file, &db, SQLITE_OPEN_READONLY, nullptr) != SQLITE_OK) {
         LOG_ERROR("cannot read the file", "file=%s error=\"%s\"", file, sqlite3_errmsg(db));
         sqlite3_close(db);
         return -EIO;

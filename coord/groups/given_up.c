@@ -64,6 +64,6 @@ bool given_up_find(const struct given_up *g, struct slice topic, int32_t partiti
     struct buffer key = {0};
     const struct mark *mark = map_find(&g->partitions, key_of(&key, topic, partition));
     buffer_deinit(&key);
-    *offset = mark != NULL ? mark->offset : -1;
-    return mark != NULL && mark->state == MARK_KNOWN;
+    *offset = mark != nullptr ? mark->offset : -1;
+    return mark != nullptr && mark->state == MARK_KNOWN;
 }

@@ -13,5 +13,5 @@ static inline const char *heartbeat_ids_check(struct slice member, struct slice 
         return "GroupId can't be empty.";
     if (slice_is_blank(instance))
         return "InstanceId can't be empty.";
-    return slice_is_blank(rack) ? "RackId can't be empty." : NULL;
+    return slice_is_blank(rack) ? "RackId can't be empty." : nullptr;
 }

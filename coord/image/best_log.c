@@ -31,14 +31,14 @@ const struct log_report *partition_find_report(const struct image_partition *p, 
     for (int i = 0; i < p->reports_count; i++)
         if (p->reports[i].node_id == node_id)
             return &p->reports[i];
-    return NULL;
+    return nullptr;
 }
 
 /* A report counts only while its broker is able to lead. */
 static const struct log_report *counted(const struct image *img, const struct image_partition *p,
                                         int32_t node_id)
 {
-    return image_broker_active(img, node_id) ? partition_find_report(p, node_id) : NULL;
+    return image_broker_active(img, node_id) ? partition_find_report(p, node_id) : nullptr;
 }
 
 static bool sends_no_report(const struct image *img, const struct image_topic *topic, int32_t index,
@@ -54,15 +54,16 @@ bool best_log_awaits(const struct image *img, const struct image_topic *topic, i
 {
     const struct image_partition *p = &topic->partitions[index];
     const struct image_broker *b = image_find_broker(img, node_id);
-    bool runs = b != NULL && (b->starting || image_broker_active(img, node_id));
-    return runs && !sends_no_report(img, topic, index, node_id) && counted(img, p, node_id) == NULL;
+    bool runs = b != nullptr && (b->starting || image_broker_active(img, node_id));
+    return runs && !sends_no_report(img, topic, index, node_id) &&
+           counted(img, p, node_id) == nullptr;
 }
 
 /* Of two logs with the same end, the one that begins earlier has lost nothing. */
 static bool is_better(const struct log_report *a, const struct log_report *b)
 {
-    if (b == NULL || MUTANT(MUTANT_LOGS_NOT_COMPARED))
-        return b == NULL;
+    if (b == nullptr || MUTANT(MUTANT_LOGS_NOT_COMPARED))
+        return b == nullptr;
     int order = log_report_compare(a, b);
     if (order == 0 && log_report_is_usable(a) != log_report_is_usable(b))
         return log_report_is_usable(a);
@@ -77,13 +78,13 @@ static struct tally tally_of(const struct image *img, const struct image_topic *
     for (int i = 0; i < p->replicas_count; i++) {
         int32_t id = p->replicas[i];
         const struct log_report *r = counted(img, p, id);
-        t.reported += r != NULL;
+        t.reported += r != nullptr;
         t.awaited += best_log_awaits(img, topic, index, id);
         if (!partition_has_member(p, id))
             continue;
         /* An unregistered broker does not come back by itself. */
-        t.missing += r == NULL && image_find_broker(img, id) != NULL;
-        if (r == NULL || !log_report_is_usable(r))
+        t.missing += r == nullptr && image_find_broker(img, id) != nullptr;
+        if (r == nullptr || !log_report_is_usable(r))
             continue;
         t.witnesses += r->condition != LOG_UNSYNCED;
         t.whole = t.whole || r->condition == LOG_WHOLE;
@@ -109,10 +110,10 @@ static const struct log_report *best_of_all(const struct image *img,
     const struct log_report *best = least;
     for (int i = 0; i < p->replicas_count; i++) {
         const struct log_report *r = counted(img, p, p->replicas[i]);
-        if (r == NULL || r->condition == LOG_UNREADABLE ||
+        if (r == nullptr || r->condition == LOG_UNREADABLE ||
             (r->condition == LOG_DAMAGED && !damaged_too))
             continue;
-        if ((least == NULL || log_report_extends(r, least)) && is_better(r, best))
+        if ((least == nullptr || log_report_extends(r, least)) && is_better(r, best))
             best = r;
     }
     return best;
@@ -127,12 +128,12 @@ const struct log_report *best_log(const struct image *img, const struct image_to
     if (two && t.whole)
         return t.member;
     if (t.awaited > 0)
-        return NULL;
-    if (t.member != NULL && (two || is_enough(&t, p))) {
+        return nullptr;
+    if (t.member != nullptr && (two || is_enough(&t, p))) {
         const struct log_report *best = best_of_all(img, p, t.member, false);
         /* It may have missed a deletion of records. A member that is down could tell. */
         if (best->start_offset >= t.member->start_offset || t.missing == 0)
             return best;
     }
-    return unclean ? best_of_all(img, p, t.member, true) : NULL;
+    return unclean ? best_of_all(img, p, t.member, true) : nullptr;
 }

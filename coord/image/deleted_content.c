@@ -14,17 +14,18 @@ struct coder {
 };
 
 #define FIELD(k, type, field)                                                                      \
-    ((k)->w != NULL ? wire_put_##type((k)->w, field) : (void)((field) = wire_get_##type((k)->r)))
+    ((k)->w != nullptr ? wire_put_##type((k)->w, field) : (void)((field) = wire_get_##type((k)->r)))
 #define ROOM(k, items, count)                                                                      \
-    ((k)->w != NULL ? (items)                                                                      \
-                    : ((items) = arena_need((k)->r->arena, (size_t)(count) * sizeof(*(items)))))
+    ((k)->w != nullptr                                                                             \
+         ? (items)                                                                                 \
+         : ((items) = arena_need((k)->r->arena, (size_t)(count) * sizeof(*(items)))))
 #define CODEC_FOR_EACH(k, item, items, count)                                                      \
     FIELD(k, i32, count), (void)ROOM(k, items, count);                                             \
     FOR_EACH (item, items, count)
 
 static void code_slice(const struct coder *k, struct slice *text)
 {
-    if (k->w != NULL)
+    if (k->w != nullptr)
         wire_put_bytes(k->w, true, true, *text);
     else
         *text = wire_get_bytes(k->r, true, true);
@@ -32,7 +33,7 @@ static void code_slice(const struct coder *k, struct slice *text)
 
 static bool code_presence(const struct coder *k, const void *part)
 {
-    bool present = part != NULL;
+    bool present = part != nullptr;
     FIELD(k, bool, present);
     return present;
 }
@@ -91,10 +92,10 @@ static void code_mirror(const struct coder *k, struct topic_mirror *m)
  * the bytes of a lower level stay as they were. */
 static void code_canceled_moves(const struct coder *k, struct image_topic *t)
 {
-    for (int32_t i = 0; k->w != NULL && i < t->partitions_count; i++)
+    for (int32_t i = 0; k->w != nullptr && i < t->partitions_count; i++)
         if (t->partitions[i].move_canceled)
             wire_put_i32(k->w, i);
-    while (k->r != NULL && k->r->err == 0 && wire_remaining(k->r) > 0) {
+    while (k->r != nullptr && k->r->err == 0 && wire_remaining(k->r) > 0) {
         int32_t i = wire_get_i32(k->r);
         CHECK(i >= 0 && i < t->partitions_count);
         t->partitions[i].move_canceled = true;

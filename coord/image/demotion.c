@@ -66,7 +66,7 @@ static const struct image_demotion WELL;
 const struct image_demotion *demotion_of_broker(const struct image *img, int32_t node_id)
 {
     const struct image_broker *b = image_find_broker(img, node_id);
-    return b != NULL ? &b->demotion : &WELL;
+    return b != nullptr ? &b->demotion : &WELL;
 }
 
 static const struct image_demotion *of_replica(const struct image *img, struct uuid topic_id,
@@ -76,7 +76,7 @@ static const struct image_demotion *of_replica(const struct image *img, struct u
     struct slice list = d->partitions;
     struct listed item = listed_of(topic_id, index);
     bool meant = slice_is_null(list) || bsearch(&item, list.data, list.size / sizeof(item),
-                                                sizeof(item), listed_compare) != NULL;
+                                                sizeof(item), listed_compare) != nullptr;
     return meant ? d : &WELL;
 }
 

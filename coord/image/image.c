@@ -102,7 +102,7 @@ void configs_put(struct image_config **configs, int *count, struct slice name, s
 struct image_config *configs_copy(const struct image_config *configs, int count)
 {
     if (count == 0)
-        return NULL;
+        return nullptr;
     struct image_config *copy = mem_alloc((size_t)count * sizeof(*copy));
     for (int i = 0; i < count; i++)
         copy[i] = (struct image_config){slice_dup(configs[i].name), slice_dup(configs[i].value)};
@@ -220,7 +220,7 @@ void image_partition_drop_reports(struct image_partition *p, int32_t node_id)
     if (kept > 0)
         return;
     free(p->reports);
-    p->reports = NULL;
+    p->reports = nullptr;
 }
 
 /* Copies the state of `from`, but for its replicas and its move. */
@@ -348,7 +348,7 @@ struct image *image_ref(struct image *img)
 
 void image_unref(struct image *img)
 {
-    if (img == NULL || !refs_drop(&img->refs))
+    if (img == nullptr || !refs_drop(&img->refs))
         return;
     FOR_EACH (b, img->brokers, img->brokers_count)
         image_broker_unref(*b);
@@ -493,7 +493,7 @@ const struct image_topic *image_find_topic(const struct image *img, struct slice
 {
     int32_t at = image_topic_position(img, name);
     return at < img->topics_count && slice_equal(img->topics[at]->name, name) ? img->topics[at]
-                                                                              : NULL;
+                                                                              : nullptr;
 }
 
 const struct image_topic *image_find_topic_by_id(const struct image *img, struct uuid id)
@@ -501,20 +501,20 @@ const struct image_topic *image_find_topic_by_id(const struct image *img, struct
     int32_t at = topic_id_position(img, id);
     return at < img->topics_count && uuid_equal(img->topics_by_id[at]->id, id)
                ? img->topics_by_id[at]
-               : NULL;
+               : nullptr;
 }
 
 const struct image_partition *image_find_partition(const struct image_topic *topic, int32_t index)
 {
-    bool exists = topic != NULL && index >= 0 && index < topic->partitions_count;
-    return exists ? &topic->partitions[index] : NULL;
+    bool exists = topic != nullptr && index >= 0 && index < topic->partitions_count;
+    return exists ? &topic->partitions[index] : nullptr;
 }
 
 int32_t image_leader_of(const struct image *img, struct uuid topic_id, int32_t index)
 {
     const struct image_topic *topic = image_find_topic_by_id(img, topic_id);
     const struct image_partition *p = image_find_partition(topic, index);
-    return p != NULL ? p->leader : -1;
+    return p != nullptr ? p->leader : -1;
 }
 
 bool image_leader_moves_away(const struct image_partition *p)
@@ -526,20 +526,20 @@ const struct image_broker *image_find_broker(const struct image *img, int32_t no
 {
     int at = broker_position(img, node_id);
     return at < img->brokers_count && img->brokers[at]->node_id == node_id ? img->brokers[at]
-                                                                           : NULL;
+                                                                           : nullptr;
 }
 
 const struct image_broker *image_find_registration(const struct image *img, int32_t node_id,
                                                    int64_t epoch)
 {
     const struct image_broker *b = image_find_broker(img, node_id);
-    return b != NULL && b->epoch == epoch ? b : NULL;
+    return b != nullptr && b->epoch == epoch ? b : nullptr;
 }
 
 bool image_broker_active(const struct image *img, int32_t node_id)
 {
     const struct image_broker *b = image_find_broker(img, node_id);
-    return b != NULL && !b->fenced && !b->shutting_down;
+    return b != nullptr && !b->fenced && !b->shutting_down;
 }
 
 bool image_replica_able(const struct image *img, const struct image_partition *p, int32_t node_id)
@@ -550,7 +550,7 @@ bool image_replica_able(const struct image *img, const struct image_partition *p
 bool image_broker_here(const struct image *img, int32_t node_id)
 {
     const struct image_broker *b = image_find_broker(img, node_id);
-    return b != NULL && !b->fenced;
+    return b != nullptr && !b->fenced;
 }
 
 const struct image_endpoint *image_find_endpoint(const struct image_broker *b,
@@ -560,7 +560,7 @@ const struct image_endpoint *image_find_endpoint(const struct image_broker *b,
         if (slice_equal(endpoint->listener, listener))
             return endpoint;
     }
-    return NULL;
+    return nullptr;
 }
 
 struct slice image_topic_config(const struct image_topic *topic, struct slice name)
@@ -595,7 +595,7 @@ struct image_cell *image_cell_new(void)
 
 void image_cell_free(struct image_cell *cell)
 {
-    if (cell == NULL)
+    if (cell == nullptr)
         return;
     image_unref(cell->img);
     mutex_deinit(&cell->lock);
@@ -605,7 +605,7 @@ void image_cell_free(struct image_cell *cell)
 struct image *image_cell_get(struct image_cell *cell)
 {
     mutex_lock(&cell->lock);
-    struct image *img = cell->img != NULL ? image_ref(cell->img) : NULL;
+    struct image *img = cell->img != nullptr ? image_ref(cell->img) : nullptr;
     mutex_unlock(&cell->lock);
     return img;
 }

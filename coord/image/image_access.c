@@ -33,19 +33,19 @@ const struct acl *image_acls(const struct image *img, int *count)
 
 int64_t image_acls_version(const struct image *img)
 {
-    return img->lists[TABLE_acls] != NULL ? img->lists[TABLE_acls]->version : 0;
+    return img->lists[TABLE_acls] != nullptr ? img->lists[TABLE_acls]->version : 0;
 }
 
 int64_t image_logins_version(const struct image *img)
 {
     const struct image_list *users = img->lists[TABLE_users];
     const struct image_list *tokens = img->lists[TABLE_delegation_tokens];
-    return (users != NULL ? users->version : 0) + (tokens != NULL ? tokens->version : 0);
+    return (users != nullptr ? users->version : 0) + (tokens != nullptr ? tokens->version : 0);
 }
 
 bool image_has_acl(const struct image *img, const struct acl *acl)
 {
-    return image_find_row(img, TABLE_acls, acl) != NULL;
+    return image_find_row(img, TABLE_acls, acl) != nullptr;
 }
 
 struct slice image_scram_secret(const struct image *img)
@@ -68,8 +68,8 @@ bool image_scram_credential(const struct image *img, struct slice user, int mech
 {
     struct image_user key = {.name = user, .mechanism = (int8_t)mechanism};
     const struct image_user *found = image_find_row(img, TABLE_users, &key);
-    *out = found != NULL ? found->credential : (struct scram_credential){0};
-    return found != NULL;
+    *out = found != nullptr ? found->credential : (struct scram_credential){0};
+    return found != nullptr;
 }
 
 void image_put_users(struct image *img, const struct image_user *users, int count)

@@ -45,7 +45,7 @@ const struct undeleted_topic *image_find_undeleted(const struct image *img, stru
 
 bool image_keeps_topic(const struct image *img, struct uuid id)
 {
-    return image_find_topic_by_id(img, id) != NULL || image_find_deleted(img, id) != NULL;
+    return image_find_topic_by_id(img, id) != nullptr || image_find_deleted(img, id) != nullptr;
 }
 
 const struct image_share *image_find_deleted_share(const struct image *img, struct slice group,
@@ -62,10 +62,10 @@ const struct missed_marker *image_missed_markers(const struct image *img, struct
     const struct missed_marker *rows = image_rows(img, TABLE_missed_markers, &all);
     struct missed_marker key = {.topic_id = topic_id, .partition = partition};
     const struct missed_marker *first =
-        all > 0 ? bsearch(&key, rows, (size_t)all, sizeof(key), compare_places) : NULL;
+        all > 0 ? bsearch(&key, rows, (size_t)all, sizeof(key), compare_places) : nullptr;
     *count = 0;
-    if (first == NULL)
-        return NULL;
+    if (first == nullptr)
+        return nullptr;
     while (first > rows && compare_places(first - 1, &key) == 0)
         first--;
     while (first + *count < rows + all && compare_places(first + *count, &key) == 0)

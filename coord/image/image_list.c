@@ -29,23 +29,24 @@ static struct texts *texts_of(const struct row_kind *kind, void *row)
     FOR_EACH (f, kind->fields, kind->fields_count)
         if (f->type >= FIELD_TEXT)
             return CONTAINER_OF(ROW_VALUE(struct slice, row, f).data, struct texts, bytes);
-    return NULL;
+    return nullptr;
 }
 
 void image_list_ref(struct image_list *list)
 {
-    if (list != NULL)
+    if (list != nullptr)
         atomic_fetch_add_explicit(&list->refs, 1, memory_order_relaxed);
 }
 
 void image_list_unref(struct image_list *list)
 {
-    if (list == NULL || atomic_fetch_sub_explicit(&list->refs, 1, memory_order_acq_rel) > 1)
+    if (list == nullptr || atomic_fetch_sub_explicit(&list->refs, 1, memory_order_acq_rel) > 1)
         return;
     row_tree_unref(list->tree);
     for (int i = 0; !list->kind->large && i < list->count; i++) {
         struct texts *texts = texts_of(list->kind, list->rows + (size_t)i * list->kind->size);
-        if (texts != NULL && atomic_fetch_sub_explicit(&texts->refs, 1, memory_order_acq_rel) == 1)
+        if (texts != nullptr &&
+            atomic_fetch_sub_explicit(&texts->refs, 1, memory_order_acq_rel) == 1)
             free(texts);
     }
     free(list->rows);
@@ -56,7 +57,7 @@ void image_list_unref(struct image_list *list)
 static void push_shared(struct image_list *list, void *row)
 {
     struct texts *texts = texts_of(list->kind, row);
-    if (texts != NULL)
+    if (texts != nullptr)
         atomic_fetch_add_explicit(&texts->refs, 1, memory_order_relaxed);
     memcpy(list->rows + (size_t)list->count++ * list->kind->size, row, list->kind->size);
 }
@@ -70,11 +71,11 @@ static void push_copy(struct image_list *list, const void *row)
     size_t size = 0;
     FOR_EACH (f, kind->fields, kind->fields_count)
         size += f->type >= FIELD_TEXT ? ROW_VALUE(struct slice, to, f).size : 0;
-    uint8_t *at = NULL;
+    uint8_t *at = nullptr;
     FOR_EACH (f, kind->fields, kind->fields_count) {
         if (f->type < FIELD_TEXT)
             continue;
-        if (at == NULL) {
+        if (at == nullptr) {
             struct texts *texts = mem_alloc(sizeof(*texts) + size);
             atomic_init(&texts->refs, 1);
             at = texts->bytes;
@@ -92,11 +93,11 @@ static void merge(struct image_list *next, const struct image_list *old, const c
                   int count, bool removed)
 {
     const struct row_kind *kind = next->kind;
-    int old_count = old != NULL ? old->count : 0;
+    int old_count = old != nullptr ? old->count : 0;
     for (int i = 0, j = 0; i < old_count || j < count;) {
-        char *row = i < old_count ? old->rows + (size_t)i * kind->size : NULL;
-        const char *change = j < count ? changes + (size_t)j * kind->size : NULL;
-        int order = row == NULL ? 1 : change == NULL ? -1 : kind->compare(row, change);
+        char *row = i < old_count ? old->rows + (size_t)i * kind->size : nullptr;
+        const char *change = j < count ? changes + (size_t)j * kind->size : nullptr;
+        int order = row == nullptr ? 1 : change == nullptr ? -1 : kind->compare(row, change);
         if (order < 0) {
             push_shared(next, row);
             i++;
@@ -115,7 +116,7 @@ static void tree_edit(struct image_list *list, const char *row, int count, bool 
 {
     const struct row_kind *kind = list->kind;
     for (int i = 0; i < count; i++, row += kind->size) {
-        list->count += !removed - (row_tree_seek(list->tree, kind, row, ROW_AT) != NULL);
+        list->count += !removed - (row_tree_seek(list->tree, kind, row, ROW_AT) != nullptr);
         list->tree = (removed ? row_tree_remove : row_tree_put)(list->tree, kind, row);
     }
 }
@@ -126,13 +127,13 @@ void image_edit_rows(struct image *img, enum table_id table, const void *rows, i
     const struct row_kind *kind = ROW_KINDS[table];
     struct image_list *old = img->lists[table];
     struct image_list *next = img->lists[table] = mem_zalloc(sizeof(*next));
-    int old_count = old != NULL ? old->count : 0;
+    int old_count = old != nullptr ? old->count : 0;
     atomic_init(&next->refs, 1);
     next->kind = kind;
     next->version = img->index;
     if (kind->large) {
         next->count = old_count;
-        next->tree = old != NULL ? row_tree_ref(old->tree) : NULL;
+        next->tree = old != nullptr ? row_tree_ref(old->tree) : nullptr;
         tree_edit(next, rows, count, removed);
     } else {
         char *sorted = mem_alloc((size_t)count * kind->size);
@@ -149,16 +150,16 @@ void image_edit_rows(struct image *img, enum table_id table, const void *rows, i
 const void *image_rows(const struct image *img, enum table_id table, int *count)
 {
     const struct image_list *list = img->lists[table];
-    CHECK(list == NULL || !list->kind->large);
+    CHECK(list == nullptr || !list->kind->large);
     *count = image_rows_count(img, table);
-    return list != NULL ? list->rows : NULL;
+    return list != nullptr ? list->rows : nullptr;
 }
 
 const void *image_find_row(const struct image *img, enum table_id table, const void *key)
 {
     const struct image_list *list = img->lists[table];
-    if (list == NULL || list->count == 0)
-        return NULL;
+    if (list == nullptr || list->count == 0)
+        return nullptr;
     if (list->kind->large)
         return row_tree_seek(list->tree, list->kind, key, ROW_AT);
     return bsearch(key, list->rows, (size_t)list->count, list->kind->size, list->kind->compare);
@@ -169,15 +170,15 @@ const void *image_seek_row(const struct image *img, enum table_id table, const v
 {
     const struct image_list *list = img->lists[table];
     CHECK(ROW_KINDS[table]->large);
-    return list != NULL ? row_tree_seek(list->tree, list->kind, key, how) : NULL;
+    return list != nullptr ? row_tree_seek(list->tree, list->kind, key, how) : nullptr;
 }
 
 size_t image_rows_bytes(const struct image *img, enum table_id table)
 {
-    return img->lists[table] != NULL ? row_tree_bytes(img->lists[table]->tree) : 0;
+    return img->lists[table] != nullptr ? row_tree_bytes(img->lists[table]->tree) : 0;
 }
 
 int image_rows_count(const struct image *img, enum table_id table)
 {
-    return img->lists[table] != NULL ? img->lists[table]->count : 0;
+    return img->lists[table] != nullptr ? img->lists[table]->count : 0;
 }

@@ -28,8 +28,8 @@ struct slice mirror_setting(const struct image_resource *mirror, const char *key
 
 enum mirror_state topic_mirror_state(const struct image_topic *topic)
 {
-    return topic != NULL && topic->mirror != NULL ? (enum mirror_state)topic->mirror->state
-                                                  : MIRROR_NONE;
+    return topic != nullptr && topic->mirror != nullptr ? (enum mirror_state)topic->mirror->state
+                                                        : MIRROR_NONE;
 }
 
 bool topic_is_mirrored(const struct image_topic *topic)
@@ -41,8 +41,8 @@ bool topic_is_mirrored(const struct image_topic *topic)
 struct mirror_partition topic_mirror_partition(const struct image_topic *topic, int32_t index)
 {
     const struct topic_mirror *m = topic->mirror;
-    return m != NULL && index >= 0 && index < m->partitions_count ? m->partitions[index]
-                                                                  : UNTOUCHED;
+    return m != nullptr && index >= 0 && index < m->partitions_count ? m->partitions[index]
+                                                                     : UNTOUCHED;
 }
 
 bool topic_can_return(const struct image_topic *topic)
@@ -51,7 +51,7 @@ bool topic_can_return(const struct image_topic *topic)
         struct mirror_partition m = topic_mirror_partition(topic, i);
         const struct image_tier *tier = topic->partitions[i].tier;
         if (m.own_epoch == 0 || m.end_offset < 0 ||
-            (tier != NULL && tier->end_offset > m.end_offset))
+            (tier != nullptr && tier->end_offset > m.end_offset))
             return false;
     }
     return true;
@@ -66,8 +66,8 @@ const char *mirror_state_name(enum mirror_state state)
 
 struct topic_mirror *topic_mirror_copy(const struct topic_mirror *m, int32_t partitions)
 {
-    if (m == NULL)
-        return NULL;
+    if (m == nullptr)
+        return nullptr;
     struct topic_mirror *copy = mem_alloc(sizeof(*copy));
     *copy = *m;
     copy->name = slice_dup(m->name);
@@ -84,7 +84,7 @@ struct topic_mirror *topic_mirror_copy(const struct topic_mirror *m, int32_t par
 
 void topic_mirror_free(struct topic_mirror *m)
 {
-    if (m == NULL)
+    if (m == nullptr)
         return;
     FOR_EACH (p, m->partitions, m->partitions_count)
         slice_free(p->commits);

@@ -10,7 +10,7 @@
 
 struct image_resources *image_resources_ref(struct image_resources *rs)
 {
-    if (rs != NULL)
+    if (rs != nullptr)
         atomic_fetch_add_explicit(&rs->refs, 1, memory_order_relaxed);
     return rs;
 }
@@ -23,7 +23,7 @@ static void resource_deinit(struct image_resource *r)
 
 void image_resources_unref(struct image_resources *rs)
 {
-    if (rs == NULL || atomic_fetch_sub_explicit(&rs->refs, 1, memory_order_acq_rel) > 1)
+    if (rs == nullptr || atomic_fetch_sub_explicit(&rs->refs, 1, memory_order_acq_rel) > 1)
         return;
     FOR_EACH (r, rs->items, rs->count)
         resource_deinit(r);
@@ -35,7 +35,7 @@ void image_resources_unref(struct image_resources *rs)
 static int position(const struct image_resources *rs, int8_t kind, struct slice name)
 {
     int low = 0;
-    int high = rs != NULL ? rs->count : 0;
+    int high = rs != nullptr ? rs->count : 0;
     while (low < high) {
         int middle = (low + high) / 2;
         const struct image_resource *r = &rs->items[middle];
@@ -49,7 +49,7 @@ static int position(const struct image_resources *rs, int8_t kind, struct slice 
 
 static bool is_at(const struct image_resources *rs, int at, int8_t kind, struct slice name)
 {
-    return rs != NULL && at < rs->count && rs->items[at].kind == kind &&
+    return rs != nullptr && at < rs->count && rs->items[at].kind == kind &&
            slice_equal(rs->items[at].name, name);
 }
 
@@ -57,27 +57,27 @@ const struct image_resource *image_find_resource(const struct image *img, int8_t
                                                  struct slice name)
 {
     int at = position(img->resources, kind, name);
-    return is_at(img->resources, at, kind, name) ? &img->resources->items[at] : NULL;
+    return is_at(img->resources, at, kind, name) ? &img->resources->items[at] : nullptr;
 }
 
 const struct image_resource *image_resources_of(const struct image *img, int8_t kind, int *count)
 {
     int first = position(img->resources, kind, SLICE(""));
     *count = position(img->resources, (int8_t)(kind + 1), SLICE("")) - first;
-    return *count > 0 ? &img->resources->items[first] : NULL;
+    return *count > 0 ? &img->resources->items[first] : nullptr;
 }
 
 struct slice image_resource_config(const struct image *img, int8_t kind, struct slice name,
                                    struct slice config)
 {
     const struct image_resource *r = image_find_resource(img, kind, name);
-    return r != NULL ? configs_find(r->configs, r->configs_count, config) : SLICE_NULL;
+    return r != nullptr ? configs_find(r->configs, r->configs_count, config) : SLICE_NULL;
 }
 
 struct slice image_broker_config(const struct image *img, int32_t node_id, struct slice config)
 {
     char name[16];
-    if (img->resources == NULL)
+    if (img->resources == nullptr)
         return SLICE_NULL;
     snprintf(name, sizeof(name), "%d", node_id);
     return image_resource_config(img, RESOURCE_BROKER, slice_from_text(name), config);
@@ -87,11 +87,11 @@ struct slice image_broker_config(const struct image *img, int32_t node_id, struc
 static struct image_resources *own(struct image *img)
 {
     struct image_resources *old = img->resources;
-    if (old != NULL && atomic_load_explicit(&old->refs, memory_order_acquire) == 1)
+    if (old != nullptr && atomic_load_explicit(&old->refs, memory_order_acquire) == 1)
         return old;
     struct image_resources *copy = mem_zalloc(sizeof(*copy));
     atomic_init(&copy->refs, 1);
-    int count = old != NULL ? old->count : 0;
+    int count = old != nullptr ? old->count : 0;
     copy->items = mem_alloc((size_t)(count + 1) * sizeof(*copy->items));
     copy->count = count;
     for (int i = 0; i < count; i++) {

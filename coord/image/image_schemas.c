@@ -54,8 +54,8 @@ struct slice subject_prefix(struct slice subject)
 {
     const uint8_t *end = subject.size > 2 && memcmp(subject.data, ":.", 2) == 0
                              ? memchr(subject.data + 2, ':', subject.size - 2)
-                             : NULL;
-    return end != NULL ? slice_of(subject.data, (size_t)(end - subject.data) + 1) : SLICE("");
+                             : nullptr;
+    return end != nullptr ? slice_of(subject.data, (size_t)(end - subject.data) + 1) : SLICE("");
 }
 
 struct slice subject_context(struct slice subject)
@@ -90,8 +90,8 @@ const struct schema_version *schemas_latest(const struct image *img, struct slic
     for (struct schema_version key = {.subject = subject, .version = most};;) {
         const struct schema_version *v =
             image_seek_row(img, TABLE_schema_versions, &key, ROW_UP_TO);
-        if (v == NULL || !slice_equal(v->subject, subject))
-            return NULL;
+        if (v == nullptr || !slice_equal(v->subject, subject))
+            return nullptr;
         if (deleted || !v->deleted)
             return v;
         key.version = v->version - 1;
@@ -102,7 +102,7 @@ struct schema_subject schemas_subject(const struct image *img, struct slice name
 {
     struct schema_subject row = {.name = name};
     const struct schema_subject *found = image_find_row(img, TABLE_schema_subjects, &row);
-    row = found != NULL ? *found : row;
+    row = found != nullptr ? *found : row;
     row.name = name;
     return row;
 }
@@ -112,8 +112,8 @@ struct schema_subject schemas_subject(const struct image *img, struct slice name
 static const void *next(const struct image *img, enum table_id table, const void *first,
                         const void *after)
 {
-    return after != NULL ? image_seek_row(img, table, after, ROW_AFTER)
-                         : image_seek_row(img, table, first, ROW_FROM);
+    return after != nullptr ? image_seek_row(img, table, after, ROW_AFTER)
+                            : image_seek_row(img, table, first, ROW_FROM);
 }
 
 const struct schema_version *schemas_versions(const struct image *img, struct slice subject,
@@ -121,7 +121,7 @@ const struct schema_version *schemas_versions(const struct image *img, struct sl
 {
     struct schema_version first = {.subject = subject};
     const struct schema_version *v = next(img, TABLE_schema_versions, &first, after);
-    return v != NULL && slice_equal(v->subject, subject) ? v : NULL;
+    return v != nullptr && slice_equal(v->subject, subject) ? v : nullptr;
 }
 
 const struct schema_version *schemas_uses(const struct image *img, const struct image_schema *s,
@@ -129,21 +129,21 @@ const struct schema_version *schemas_uses(const struct image *img, const struct 
 {
     struct schema_version first = {.context = s->context, .id = s->id, .subject = subject};
     const struct schema_version *v = next(img, TABLE_schema_uses, &first, after);
-    if (v == NULL || v->id != s->id || !slice_equal(v->context, s->context))
-        return NULL;
-    return slice_is_null(subject) || slice_equal(v->subject, subject) ? v : NULL;
+    if (v == nullptr || v->id != s->id || !slice_equal(v->context, s->context))
+        return nullptr;
+    return slice_is_null(subject) || slice_equal(v->subject, subject) ? v : nullptr;
 }
 
 const struct image_schema *schemas_with_key(const struct image *img, enum schema_key_kind kind,
                                             struct uuid key, struct slice context,
                                             const struct image_schema *after)
 {
-    struct schema_key at = {key, (int8_t)kind, after != NULL ? after->context : context,
-                            after != NULL ? after->id : -1};
+    struct schema_key at = {key, (int8_t)kind, after != nullptr ? after->context : context,
+                            after != nullptr ? after->id : -1};
     const struct schema_key *k = image_seek_row(img, TABLE_schema_keys, &at, ROW_AFTER);
-    if (k == NULL || !uuid_equal(k->key, key) || k->kind != at.kind ||
+    if (k == nullptr || !uuid_equal(k->key, key) || k->kind != at.kind ||
         !(slice_is_null(context) || slice_equal(k->context, context)))
-        return NULL;
+        return nullptr;
     return schemas_find(img, k->context, k->id);
 }
 
@@ -153,7 +153,7 @@ const struct schema_reference *schemas_references(const struct image *img,
 {
     struct schema_reference first = {.context = s->context, .id = s->id};
     const struct schema_reference *r = next(img, TABLE_schema_references, &first, after);
-    return r != NULL && r->id == s->id && slice_equal(r->context, s->context) ? r : NULL;
+    return r != nullptr && r->id == s->id && slice_equal(r->context, s->context) ? r : nullptr;
 }
 
 const struct schema_reference *schemas_referrers(const struct image *img,
@@ -162,7 +162,9 @@ const struct schema_reference *schemas_referrers(const struct image *img,
 {
     struct schema_reference first = {.subject = v->subject, .version = v->version};
     const struct schema_reference *r = next(img, TABLE_schema_referrers, &first, after);
-    return r != NULL && r->version == v->version && slice_equal(r->subject, v->subject) ? r : NULL;
+    return r != nullptr && r->version == v->version && slice_equal(r->subject, v->subject)
+               ? r
+               : nullptr;
 }
 
 const struct schema_subject *schemas_subjects(const struct image *img, struct slice prefix,
@@ -170,15 +172,16 @@ const struct schema_subject *schemas_subjects(const struct image *img, struct sl
 {
     struct schema_subject first = {.name = prefix};
     const struct schema_subject *s = next(img, TABLE_schema_subjects, &first, after);
-    if (s == NULL || !slice_equal(slice_of(s->name.data, MIN(s->name.size, prefix.size)), prefix))
-        return NULL;
+    if (s == nullptr ||
+        !slice_equal(slice_of(s->name.data, MIN(s->name.size, prefix.size)), prefix))
+        return nullptr;
     return s;
 }
 
 const struct image_schema *schemas_contexts(const struct image *img,
                                             const struct image_schema *after)
 {
-    struct image_schema last = {.context = after != NULL ? after->context : SLICE(""),
+    struct image_schema last = {.context = after != nullptr ? after->context : SLICE(""),
                                 .id = INT32_MAX};
     return image_seek_row(img, TABLE_schemas, &last, ROW_AFTER);
 }
@@ -205,26 +208,27 @@ static const struct schema_version *dependent_on(const struct image *img,
                                                  const struct schema_version *v, bool whole,
                                                  bool permanent)
 {
-    for (const struct schema_reference *r = NULL; (r = schemas_referrers(img, v, r)) != NULL;) {
+    for (const struct schema_reference *r = nullptr;
+         (r = schemas_referrers(img, v, r)) != nullptr;) {
         struct image_schema by = {.context = r->context, .id = r->id};
-        const struct schema_version *use = NULL;
-        while ((use = schemas_uses(img, &by, SLICE_NULL, use)) != NULL) {
+        const struct schema_version *use = nullptr;
+        while ((use = schemas_uses(img, &by, SLICE_NULL, use)) != nullptr) {
             bool goes_too =
                 slice_equal(use->subject, v->subject) && (whole || use->version == v->version);
             if (!goes_too && (permanent || !use->deleted))
                 return use;
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 const struct schema_version *schemas_dependent(const struct image *img, struct slice subject,
                                                int32_t version, bool permanent)
 {
-    const struct schema_version *v = schemas_version(img, subject, version), *found = NULL;
+    const struct schema_version *v = schemas_version(img, subject, version), *found = nullptr;
     if (version != 0)
-        return v != NULL ? dependent_on(img, v, false, permanent) : NULL;
-    while (found == NULL && (v = schemas_versions(img, subject, v)) != NULL)
+        return v != nullptr ? dependent_on(img, v, false, permanent) : nullptr;
+    while (found == nullptr && (v = schemas_versions(img, subject, v)) != nullptr)
         found = dependent_on(img, v, true, permanent);
     return found;
 }

@@ -42,7 +42,7 @@ const struct image_share *image_shares_of(const struct image *img, struct slice 
     const struct image_share *rows = image_shares(img, &all);
     int first = bound(rows, all, group, 0);
     *count = bound(rows, all, group, 1) - first;
-    return *count > 0 ? rows + first : NULL;
+    return *count > 0 ? rows + first : nullptr;
 }
 
 const struct image_share *image_find_share(const struct image *img, struct slice group,

@@ -26,14 +26,14 @@ struct image_tier *image_tier_copy(const struct image_tier *tier)
 
 struct image_tier *image_tier_ref(struct image_tier *tier)
 {
-    if (tier != NULL)
+    if (tier != nullptr)
         atomic_fetch_add_explicit(&tier->refs, 1, memory_order_relaxed);
     return tier;
 }
 
 void image_tier_unref(struct image_tier *tier)
 {
-    if (tier == NULL || atomic_fetch_sub_explicit(&tier->refs, 1, memory_order_acq_rel) > 1)
+    if (tier == nullptr || atomic_fetch_sub_explicit(&tier->refs, 1, memory_order_acq_rel) > 1)
         return;
     slice_free(tier->index);
     free(tier);
@@ -41,7 +41,7 @@ void image_tier_unref(struct image_tier *tier)
 
 bool image_tier_has_records(const struct image_tier *tier)
 {
-    return tier != NULL && tier->start_offset < tier->end_offset;
+    return tier != nullptr && tier->start_offset < tier->end_offset;
 }
 
 static struct slice setting(const struct image *img, const char *name)

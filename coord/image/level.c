@@ -14,7 +14,7 @@ static int parse(struct slice value)
     if (slice_is_null(value))
         return LEVEL_FIRST;
     memcpy(text, value.data, MIN(value.size, sizeof(text) - 1));
-    return (int)strtol(text, NULL, 10);
+    return (int)strtol(text, nullptr, 10);
 }
 
 int level_of(const struct image *img)

@@ -7,7 +7,7 @@
 int min_isr_setting(const struct image *img, const struct image_topic *topic)
 {
     return topic_config_is_set(img, topic, TOPIC_MIN_ISR)
-               ? (int)topic_config_number(img, topic, TOPIC_MIN_ISR, NULL)
+               ? (int)topic_config_number(img, topic, TOPIC_MIN_ISR, nullptr)
                : MIN_ISR_UNSET;
 }
 

@@ -10,7 +10,7 @@ static const char *member_state(const struct image *img, const struct image_part
                                 int32_t node_id)
 {
     const struct image_broker *b = image_find_broker(img, node_id);
-    if (b == NULL)
+    if (b == nullptr)
         return "unregistered";
     if (b->fenced)
         return "down";
@@ -30,7 +30,7 @@ static int members_print(const struct image *img, const struct image_partition *
     const int32_t *ids = eligible ? p->elr : p->isr;
     for (int i = 0; i < (eligible ? p->elr_count : p->isr_count); i++) {
         const struct image_broker *b = image_find_broker(img, ids[i]);
-        down += b != NULL && b->fenced;
+        down += b != nullptr && b->fenced;
         buffer_printf(out, "%s%d (%s)", i == 0 ? before : ", ", ids[i],
                       member_state(img, p, ids[i]));
     }
@@ -67,7 +67,7 @@ static void replica_print(const struct image *img, const struct image_topic *top
         buffer_printf(out, "%s", b->starting ? "starting" : "reading its log");
     else if (!image_broker_active(img, node_id))
         buffer_printf(out, "%s", member_state(img, p, node_id));
-    else if (r == NULL)
+    else if (r == nullptr)
         buffer_printf(out, "demoted");
     else if (r->condition == LOG_UNREADABLE)
         buffer_printf(out, "it cannot read its log");
@@ -85,8 +85,8 @@ static bool is_down(const struct image *img, const struct image_topic *topic, in
                     int32_t node_id)
 {
     const struct image_partition *p = &topic->partitions[index];
-    return image_find_broker(img, node_id) != NULL &&
-           (!image_broker_active(img, node_id) || partition_find_report(p, node_id) == NULL);
+    return image_find_broker(img, node_id) != nullptr &&
+           (!image_broker_active(img, node_id) || partition_find_report(p, node_id) == nullptr);
 }
 
 static bool is_down_member(const struct image *img, const struct image_topic *topic, int32_t index,
@@ -139,7 +139,7 @@ static void explain_by_logs(const struct image *img, const struct image_topic *t
         (!a_member_can_lead(img, p) || awaited_print(img, topic, index, is_down, out) == 0))
         buffer_printf(out, ": it does not recover automatically");
     const struct log_report *best = best_log(img, topic, index, true);
-    if (best != NULL)
+    if (best != nullptr)
         buffer_printf(out,
                       "; an unclean election continues with broker %d at offset %lld, and may "
                       "lose records",
@@ -160,7 +160,7 @@ bool offline_wants_report(const struct image *img, const struct image_partition 
 {
     return p->leader < 0 && level_of(img) >= LEVEL_LOGS_COMPARED &&
            ids_contain(p->replicas, p->replicas_count, node_id) &&
-           partition_find_report(p, node_id) == NULL &&
+           partition_find_report(p, node_id) == nullptr &&
            offline_news(img, p, node_id, works) == OFFLINE_KNOWN &&
            !(works && partition_is_sure_of(p, node_id));
 }

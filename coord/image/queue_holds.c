@@ -38,7 +38,7 @@ void queue_holds_read(const struct image *img, struct map *holds)
         FOR_EACH (row, rows + at, own) {
             struct key key = {row->topic_id, row->partition, how};
             const struct image_share *other = map_find(holds, MAP_KEY(key));
-            if (other == NULL || row->start_offset < other->start_offset)
+            if (other == nullptr || row->start_offset < other->start_offset)
                 map_put(holds, MAP_KEY(key), (void *)row);
         }
     }
@@ -46,7 +46,7 @@ void queue_holds_read(const struct image *img, struct map *holds)
 
 static const struct image_share *find(const struct map *holds, struct key key)
 {
-    return holds->count > 0 ? map_find(holds, MAP_KEY(key)) : NULL;
+    return holds->count > 0 ? map_find(holds, MAP_KEY(key)) : nullptr;
 }
 
 const struct image_share *queue_holds_find(const struct map *holds, struct uuid topic_id,

@@ -15,97 +15,97 @@
  * when a value is set, and applies them when a value is used. */
 const struct topic_config group_configs[] = {
     {"consumer.assignment.interval.ms", CONFIG_INT, "1000", "group.consumer.assignment.interval.ms",
-     0, INT32_MAX, NULL, "Shortest time between two assignments of the group.", false},
+     0, INT32_MAX, nullptr, "Shortest time between two assignments of the group.", false},
     {"consumer.assignor.offload.enable", CONFIG_BOOLEAN, "true",
-     "group.consumer.assignor.offload.enable", 0, 0, NULL, "No effect in Millrace.", false},
+     "group.consumer.assignor.offload.enable", 0, 0, nullptr, "No effect in Millrace.", false},
     {"consumer.heartbeat.interval.ms", CONFIG_INT, "5000", "group.consumer.heartbeat.interval.ms",
-     1, INT32_MAX, NULL, "Time between two heartbeats of a member.", false},
+     1, INT32_MAX, nullptr, "Time between two heartbeats of a member.", false},
     {"consumer.session.timeout.ms", CONFIG_INT, "45000", "group.consumer.session.timeout.ms", 1,
-     INT32_MAX, NULL, "Time without a heartbeat after which a member is removed.", false},
-    {"errors.deadletterqueue.copy.record.enable", CONFIG_BOOLEAN, "false", NULL, 0, 0, NULL,
+     INT32_MAX, nullptr, "Time without a heartbeat after which a member is removed.", false},
+    {"errors.deadletterqueue.copy.record.enable", CONFIG_BOOLEAN, "false", nullptr, 0, 0, nullptr,
      "Whether a share group's dead letters carry the whole record.", false},
-    {"errors.deadletterqueue.topic.name", CONFIG_STRING, "", NULL, 0, 0, NULL,
+    {"errors.deadletterqueue.topic.name", CONFIG_STRING, "", nullptr, 0, 0, nullptr,
      "Where a share group puts records that it could not process.", false},
     {"share.assignment.interval.ms", CONFIG_INT, "1000", "group.share.assignment.interval.ms", 0,
-     INT32_MAX, NULL, "Shortest time between two assignments of the share group.", false},
-    {"share.assignment.wide", CONFIG_BOOLEAN, "true", NULL, 0, 0, NULL,
+     INT32_MAX, nullptr, "Shortest time between two assignments of the share group.", false},
+    {"share.assignment.wide", CONFIG_BOOLEAN, "true", nullptr, 0, 0, nullptr,
      "Whether each member of the share group gets all partitions, up to a limit.", true},
     {"share.assignor.offload.enable", CONFIG_BOOLEAN, "true", "group.share.assignor.offload.enable",
-     0, 0, NULL, "No effect in Millrace.", false},
-    {"share.auto.offset.reset", CONFIG_STRING, "latest", NULL, 0, 0, NULL,
+     0, 0, nullptr, "No effect in Millrace.", false},
+    {"share.auto.offset.reset", CONFIG_STRING, "latest", nullptr, 0, 0, nullptr,
      "Where a share group begins: latest, earliest, or by_duration: and a duration.", false},
-    {"share.delay.header", CONFIG_STRING, "", NULL, 0, 0, NULL,
+    {"share.delay.header", CONFIG_STRING, "", nullptr, 0, 0, nullptr,
      "A header that says when a record is due, in milliseconds since 1970.", true},
-    {"share.delivery.count.limit", CONFIG_INT, "5", "group.share.delivery.count.limit", 2, 25, NULL,
-     "How often a share group delivers a record at most.", false},
-    {"share.delivery.delay.ms", CONFIG_LONG, "0", NULL, 0, DELAY_MAX_MS, NULL,
+    {"share.delivery.count.limit", CONFIG_INT, "5", "group.share.delivery.count.limit", 2, 25,
+     nullptr, "How often a share group delivers a record at most.", false},
+    {"share.delivery.delay.ms", CONFIG_LONG, "0", nullptr, 0, DELAY_MAX_MS, nullptr,
      "How long after its timestamp a record is due.", true},
-    {"share.handover.wait.ms", CONFIG_INT, "20000", NULL, 0, HANDOVER_MEMBERS_MS_MAX, NULL,
+    {"share.handover.wait.ms", CONFIG_INT, "20000", nullptr, 0, HANDOVER_MEMBERS_MS_MAX, nullptr,
      "How long a planned change of leader waits for the share group's held records.", true},
     {"share.heartbeat.interval.ms", CONFIG_INT, "5000", "group.share.heartbeat.interval.ms", 1,
-     INT32_MAX, NULL, "Time between two heartbeats of a share group's member.", false},
-    {"share.isolation.level", CONFIG_STRING, "read_uncommitted", NULL, 0, 0,
+     INT32_MAX, nullptr, "Time between two heartbeats of a share group's member.", false},
+    {"share.isolation.level", CONFIG_STRING, "read_uncommitted", nullptr, 0, 0,
      "read_uncommitted read_committed", "Which records a share group sees.", false},
-    {"share.keep.unfinished", CONFIG_BOOLEAN, "false", NULL, 0, 0, NULL,
+    {"share.keep.unfinished", CONFIG_BOOLEAN, "false", nullptr, 0, 0, nullptr,
      "Whether retention and compaction stop at the share group's first unfinished record. If it "
      "is not set, retention.ms stops there in a group with delays.",
      true},
-    {"share.offset.fetch.enable", CONFIG_BOOLEAN, "false", NULL, 0, 0, NULL,
+    {"share.offset.fetch.enable", CONFIG_BOOLEAN, "false", nullptr, 0, 0, nullptr,
      "Whether OffsetFetch answers the end minus the lag, for tools that know only consumer groups.",
      true},
-    {"share.ordering", CONFIG_STRING, "none", NULL, 0, 0, "none key",
+    {"share.ordering", CONFIG_STRING, "none", nullptr, 0, 0, "none key",
      "With key, a record waits until the earlier ones with its key are finished.", true},
     {"share.partition.max.record.locks", CONFIG_INT, "2000",
-     "group.share.partition.max.record.locks", 100, 10000, NULL,
+     "group.share.partition.max.record.locks", 100, 10000, nullptr,
      "How many records of a partition a share group may hold.", false},
-    {"share.paused", CONFIG_BOOLEAN, "false", NULL, 0, 0, NULL,
+    {"share.paused", CONFIG_BOOLEAN, "false", nullptr, 0, 0, nullptr,
      "Whether the share group's members get no records.", true},
     {"share.record.lock.duration.ms", CONFIG_INT, "30000", "group.share.record.lock.duration.ms",
-     1000, 3600000, NULL, "How long a share group's member may hold a record.", false},
-    {"share.renew.acknowledge.enable", CONFIG_BOOLEAN, "true", NULL, 0, 0, NULL,
+     1000, 3600000, nullptr, "How long a share group's member may hold a record.", false},
+    {"share.renew.acknowledge.enable", CONFIG_BOOLEAN, "true", nullptr, 0, 0, nullptr,
      "Whether a share group's member may hold a record for longer.", false},
-    {"share.retry.backoff.max.ms", CONFIG_INT, "300000", NULL, 0, INT32_MAX, NULL,
+    {"share.retry.backoff.max.ms", CONFIG_INT, "300000", nullptr, 0, INT32_MAX, nullptr,
      "How long the wait before another delivery may grow.", true},
-    {"share.retry.backoff.ms", CONFIG_INT, "0", NULL, 0, INT32_MAX, NULL,
+    {"share.retry.backoff.ms", CONFIG_INT, "0", nullptr, 0, INT32_MAX, nullptr,
      "The wait before a record's second delivery. It doubles with each further one.", true},
     {"share.session.timeout.ms", CONFIG_INT, "45000", "group.share.session.timeout.ms", 1,
-     INT32_MAX, NULL, "Time without a heartbeat after which a share group's member is removed.",
+     INT32_MAX, nullptr, "Time without a heartbeat after which a share group's member is removed.",
      false},
     {"streams.acceptable.recovery.lag", CONFIG_LONG, "10000",
-     "group.streams.acceptable.recovery.lag", 0, INT64_MAX, NULL,
+     "group.streams.acceptable.recovery.lag", 0, INT64_MAX, nullptr,
      "The lag of a store up to which a streams group's member counts as caught up.", false},
     {"streams.assignment.interval.ms", CONFIG_INT, "1000", "group.streams.assignment.interval.ms",
-     0, INT32_MAX, NULL, "Shortest time between two assignments of the streams group.", false},
-    {"streams.assignor.name", CONFIG_STRING, "sticky", NULL, 0, 0, NULL,
+     0, INT32_MAX, nullptr, "Shortest time between two assignments of the streams group.", false},
+    {"streams.assignor.name", CONFIG_STRING, "sticky", nullptr, 0, 0, nullptr,
      "Assignor of a streams group's tasks.", false},
     {"streams.assignor.offload.enable", CONFIG_BOOLEAN, "true",
-     "group.streams.assignor.offload.enable", 0, 0, NULL, "No effect in Millrace.", false},
+     "group.streams.assignor.offload.enable", 0, 0, nullptr, "No effect in Millrace.", false},
     {"streams.heartbeat.interval.ms", CONFIG_INT, "5000", "group.streams.heartbeat.interval.ms", 1,
-     INT32_MAX, NULL, "Time between two heartbeats of a streams group's member.", false},
+     INT32_MAX, nullptr, "Time between two heartbeats of a streams group's member.", false},
     {"streams.initial.rebalance.delay.ms", CONFIG_INT, "3000",
-     "group.streams.initial.rebalance.delay.ms", 0, INT32_MAX, NULL,
+     "group.streams.initial.rebalance.delay.ms", 0, INT32_MAX, nullptr,
      "How long a new streams group waits for more members.", false},
     {"streams.num.standby.replicas", CONFIG_INT, "0", "group.streams.num.standby.replicas", 0,
-     INT32_MAX, NULL, "Standby copies of a streams group's stores.", false},
+     INT32_MAX, nullptr, "Standby copies of a streams group's stores.", false},
     {"streams.num.warmup.replicas", CONFIG_INT, "2", "group.streams.num.warmup.replicas", 0,
-     INT32_MAX, NULL, "No effect: there are no warm-up tasks.", false},
-    {"streams.rack.aware.assignment.tags", CONFIG_STRING, "", NULL, 0, 0, NULL,
+     INT32_MAX, nullptr, "No effect: there are no warm-up tasks.", false},
+    {"streams.rack.aware.assignment.tags", CONFIG_STRING, "", nullptr, 0, 0, nullptr,
      "Client tags over which a streams group spreads standby copies.", false},
     {"streams.session.timeout.ms", CONFIG_INT, "45000", "group.streams.session.timeout.ms", 1,
-     INT32_MAX, NULL, "Time without a heartbeat after which a streams group's member is removed.",
-     false},
+     INT32_MAX, nullptr,
+     "Time without a heartbeat after which a streams group's member is removed.", false},
     {"streams.task.offset.interval.ms", CONFIG_INT, "60000",
-     "group.streams.task.offset.interval.ms", 1, INT32_MAX, NULL,
+     "group.streams.task.offset.interval.ms", 1, INT32_MAX, nullptr,
      "Time between two reports of how far a member's stores are.", false},
 };
 const int group_configs_count = (int)ARRAY_COUNT(group_configs);
 
 const struct topic_config client_metrics_configs[] = {
-    {"interval.ms", CONFIG_INT, "300000", NULL, 100, 3600000, NULL,
+    {"interval.ms", CONFIG_INT, "300000", nullptr, 100, 3600000, nullptr,
      "Time between two pushes of a client's metrics.", false},
-    {"match", CONFIG_LIST, "", NULL, 0, 0, NULL,
+    {"match", CONFIG_LIST, "", nullptr, 0, 0, nullptr,
      "Which clients the subscription is for: name=pattern, separated by commas.", false},
-    {"metrics", CONFIG_LIST, "", NULL, 0, 0, NULL,
+    {"metrics", CONFIG_LIST, "", nullptr, 0, 0, nullptr,
      "Prefixes of the metrics that are wanted; * for all.", false},
 };
 const int client_metrics_configs_count = (int)ARRAY_COUNT(client_metrics_configs);
@@ -124,7 +124,7 @@ const struct topic_config *resource_config_find(int8_t kind, struct slice name)
         if (slice_equals_text(name, table[i].name))
             return &table[i];
     }
-    return NULL;
+    return nullptr;
 }
 
 static enum error_code unknown_name(int8_t kind, struct slice name, char reason[200])
@@ -161,10 +161,10 @@ static int64_t duration_ms(const char *text)
         if (text[size] == '.')
             size += 1 + strspn(text + size + 1, "0123456789");
         const char *unit = memchr(UNITS + next, toupper((unsigned char)text[size]), 4 - next);
-        if (digits == 0 || unit == NULL || (*unit != 'D') != time ||
+        if (digits == 0 || unit == nullptr || (*unit != 'D') != time ||
             (size > digits && *unit != 'S'))
             return -1;
-        ms += strtod(text, NULL) * UNIT_MS[unit - UNITS];
+        ms += strtod(text, nullptr) * UNIT_MS[unit - UNITS];
         next = (size_t)(unit - UNITS) + 1;
         text += size + 1;
     } while (*text != '\0');
@@ -175,7 +175,8 @@ int64_t share_reset_duration_ms(struct slice value)
 {
     static const char PREFIX[] = "by_duration:";
     char text[80] = "";
-    if (value.size == 0 || value.size >= sizeof(text) || memchr(value.data, 0, value.size) != NULL)
+    if (value.size == 0 || value.size >= sizeof(text) ||
+        memchr(value.data, 0, value.size) != nullptr)
         return -1;
     memcpy(text, value.data, value.size);
     return strncmp(text, PREFIX, strlen(PREFIX)) == 0 ? duration_ms(text + strlen(PREFIX)) : -1;
@@ -190,7 +191,7 @@ static const char *text_right(const char *name, struct slice value)
     if (strcmp(name, "errors.deadletterqueue.topic.name") == 0 && value.size > 0 &&
         (!topic_name_valid(value) || (value.size >= 2 && memcmp(value.data, "__", 2) == 0)))
         return "it has to be the name of a topic, and must not begin with __";
-    return NULL;
+    return nullptr;
 }
 
 enum error_code resource_config_check(int8_t kind, struct slice name, struct slice value,
@@ -199,10 +200,10 @@ enum error_code resource_config_check(int8_t kind, struct slice name, struct sli
     if (kind != RESOURCE_GROUP && kind != RESOURCE_CLIENT_METRICS)
         return ERR_NONE;
     const struct topic_config *config = resource_config_find(kind, name);
-    if (config == NULL)
+    if (config == nullptr)
         return unknown_name(kind, name, reason);
     const char *right = text_right(config->name, value);
-    if (right != NULL) {
+    if (right != nullptr) {
         snprintf(reason, 200, "Invalid value %.*s for configuration %s: %s",
                  (int)MIN(value.size, 40), (const char *)value.data, config->name, right);
         return ERR_INVALID_CONFIG;
@@ -220,7 +221,7 @@ int resource_config_layers(const struct image *img, int8_t kind, struct slice re
 {
     struct slice own = image_resource_config(img, kind, resource, slice_from_text(config->name));
     if (slice_is_null(own))
-        return topic_config_layers(img, NULL, config, node, layers);
+        return topic_config_layers(img, nullptr, config, node, layers);
     layers[0] = (struct topic_config_layer){
         .name = config->name,
         .name_size = strlen(config->name),
@@ -228,7 +229,7 @@ int resource_config_layers(const struct image *img, int8_t kind, struct slice re
         .source = kind == RESOURCE_GROUP ? CONFIG_SOURCE_GROUP : CONFIG_SOURCE_CLIENT_METRICS};
     struct topic_config_layer others[TOPIC_CONFIG_LAYERS_MAX];
     int count =
-        MIN(topic_config_layers(img, NULL, config, node, others), TOPIC_CONFIG_LAYERS_MAX - 1);
+        MIN(topic_config_layers(img, nullptr, config, node, others), TOPIC_CONFIG_LAYERS_MAX - 1);
     for (int i = 0; i < count; i++) {
         layers[i + 1] = others[i];
         if (others[i].value.data == (const uint8_t *)others[i].text)
@@ -241,7 +242,7 @@ int64_t group_config_number(const struct image *img, struct slice group, const c
                             const struct config_node *node)
 {
     const struct topic_config *config = resource_config_find(RESOURCE_GROUP, slice_from_text(name));
-    CHECK(config != NULL);
+    CHECK(config != nullptr);
     struct topic_config_layer layers[TOPIC_CONFIG_LAYERS_MAX];
     int count = resource_config_layers(img, RESOURCE_GROUP, group, config, node, layers);
     char reason[200];
@@ -253,5 +254,5 @@ int64_t group_config_number(const struct image *img, struct slice group, const c
         return topic_config_is_true(value);
     char text[32] = "";
     memcpy(text, value.data, MIN(value.size, sizeof(text) - 1));
-    return strtoll(text, NULL, 10);
+    return strtoll(text, nullptr, 10);
 }

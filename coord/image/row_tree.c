@@ -48,20 +48,20 @@ static struct shared_row *shared_ref(struct shared_row *s)
 
 static void shared_unref(struct shared_row *s)
 {
-    if (s != NULL && atomic_fetch_sub_explicit(&s->refs, 1, memory_order_acq_rel) == 1)
+    if (s != nullptr && atomic_fetch_sub_explicit(&s->refs, 1, memory_order_acq_rel) == 1)
         free(s);
 }
 
 struct row_tree *row_tree_ref(struct row_tree *t)
 {
-    if (t != NULL)
+    if (t != nullptr)
         atomic_fetch_add_explicit(&t->refs, 1, memory_order_relaxed);
     return t;
 }
 
 void row_tree_unref(struct row_tree *t)
 {
-    if (t == NULL || atomic_fetch_sub_explicit(&t->refs, 1, memory_order_acq_rel) > 1)
+    if (t == nullptr || atomic_fetch_sub_explicit(&t->refs, 1, memory_order_acq_rel) > 1)
         return;
     row_tree_unref(t->child[0]);
     row_tree_unref(t->child[1]);
@@ -72,11 +72,11 @@ void row_tree_unref(struct row_tree *t)
 /* Takes the reference, and returns a node that no other tree has. It needs measure(). */
 static struct row_tree *own(struct row_tree *t)
 {
-    if (t != NULL && atomic_load_explicit(&t->refs, memory_order_acquire) == 1)
+    if (t != nullptr && atomic_load_explicit(&t->refs, memory_order_acquire) == 1)
         return t;
     struct row_tree *copy = mem_zalloc(sizeof(*copy));
     atomic_init(&copy->refs, 1);
-    if (t != NULL) {
+    if (t != nullptr) {
         copy->child[0] = row_tree_ref(t->child[0]);
         copy->child[1] = row_tree_ref(t->child[1]);
         copy->shared = shared_ref(t->shared);
@@ -87,12 +87,12 @@ static struct row_tree *own(struct row_tree *t)
 
 static int height(const struct row_tree *t)
 {
-    return t != NULL ? t->height : 0;
+    return t != nullptr ? t->height : 0;
 }
 
 size_t row_tree_bytes(const struct row_tree *t)
 {
-    return t != NULL ? t->bytes : 0;
+    return t != nullptr ? t->bytes : 0;
 }
 
 static struct row_tree *measure(struct row_tree *t)
@@ -126,7 +126,7 @@ static struct row_tree *balance(struct row_tree *t)
 
 struct row_tree *row_tree_put(struct row_tree *t, const struct row_kind *kind, const void *row)
 {
-    int order = t != NULL ? kind->compare(row, t->shared->row) : 0;
+    int order = t != nullptr ? kind->compare(row, t->shared->row) : 0;
     t = own(t);
     if (order != 0) {
         t->child[order > 0] = row_tree_put(t->child[order > 0], kind, row);
@@ -140,10 +140,10 @@ struct row_tree *row_tree_put(struct row_tree *t, const struct row_kind *kind, c
 
 struct row_tree *row_tree_remove(struct row_tree *t, const struct row_kind *kind, const void *key)
 {
-    if (t == NULL)
-        return NULL;
+    if (t == nullptr)
+        return nullptr;
     int order = kind->compare(key, t->shared->row);
-    if (order == 0 && t->child[1] == NULL) {
+    if (order == 0 && t->child[1] == nullptr) {
         struct row_tree *rest = row_tree_ref(t->child[0]);
         row_tree_unref(t);
         return rest;
@@ -151,7 +151,7 @@ struct row_tree *row_tree_remove(struct row_tree *t, const struct row_kind *kind
     t = own(t);
     if (order == 0) { /* the next row moves up */
         const struct row_tree *next = t->child[1];
-        while (next->child[0] != NULL)
+        while (next->child[0] != nullptr)
             next = next->child[0];
         shared_unref(t->shared);
         t->shared = shared_ref(next->shared);
@@ -164,9 +164,9 @@ struct row_tree *row_tree_remove(struct row_tree *t, const struct row_kind *kind
 const void *row_tree_seek(const struct row_tree *t, const struct row_kind *kind, const void *key,
                           enum row_seek how)
 {
-    const void *nearest = NULL;
-    while (t != NULL) {
-        int order = key != NULL ? kind->compare(key, t->shared->row) : -1;
+    const void *nearest = nullptr;
+    while (t != nullptr) {
+        int order = key != nullptr ? kind->compare(key, t->shared->row) : -1;
         if (order == 0 && how != ROW_AFTER)
             return t->shared->row;
         if (how != ROW_AT && (order < 0) != (how == ROW_UP_TO))

@@ -10,13 +10,13 @@
 
 struct slice schemas_state_name(enum schemas_state state)
 {
-    static const char *const NAMES[] = {NULL, "released", "sealed", "joining", "following"};
+    static const char *const NAMES[] = {nullptr, "released", "sealed", "joining", "following"};
     return slice_from_text(NAMES[state]);
 }
 
 enum schemas_state schemas_state_of(const struct image_resource *mirror)
 {
-    for (enum schemas_state s = SCHEMAS_RELEASED; mirror != NULL && s < SCHEMAS_STATES; s++)
+    for (enum schemas_state s = SCHEMAS_RELEASED; mirror != nullptr && s < SCHEMAS_STATES; s++)
         if (slice_equal(mirror_setting(mirror, MIRROR_SCHEMAS), schemas_state_name(s)))
             return s;
     return SCHEMAS_NONE;
@@ -39,7 +39,7 @@ const struct image_resource *schemas_holder(const struct image *img)
     FOR_EACH (mirror, mirrors, count)
         if (schemas_are_held(schemas_state_of(mirror)))
             return mirror;
-    return NULL;
+    return nullptr;
 }
 
 bool subject_is_stray(struct slice subject)
@@ -51,8 +51,8 @@ bool subject_is_stray(struct slice subject)
 int64_t schemas_highest_id(const struct image *img)
 {
     int64_t highest = MAX(schemas_id_floor(img), schemas_subject(img, SLICE("")).last_id);
-    for (const struct schema_subject *s = NULL;
-         (s = schemas_subjects(img, SLICE(":."), s)) != NULL;)
+    for (const struct schema_subject *s = nullptr;
+         (s = schemas_subjects(img, SLICE(":."), s)) != nullptr;)
         highest = MAX(highest, s->last_id);
     return highest;
 }

@@ -23,7 +23,7 @@ const struct topic_config *topic_config_find(struct slice name)
         else
             high = middle;
     }
-    return NULL;
+    return nullptr;
 }
 
 static bool words_contain(const char *words, struct slice wanted)
@@ -44,8 +44,8 @@ static bool next_server_name(struct slice *rest, struct slice *name, int64_t *un
         return false;
     *unit = 1;
     const uint8_t *star = memchr(name->data, '*', name->size);
-    if (star != NULL) {
-        *unit = strtoll((const char *)star + 1, NULL, 10);
+    if (star != nullptr) {
+        *unit = strtoll((const char *)star + 1, nullptr, 10);
         name->size = (size_t)(star - name->data);
     }
     return true;
@@ -61,7 +61,7 @@ const struct topic_config *topic_config_find_server(struct slice server_name, in
                 return &topic_configs[i];
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 /* Accepts a whole decimal number only. */
@@ -128,9 +128,9 @@ static bool throttle_allowed(struct slice value)
     if (value.size == 0 || slice_equals_text(value, "*"))
         return true;
     while (slice_next(&rest, ',', &word)) {
-        const uint8_t *colon = word.size > 0 ? memchr(word.data, ':', word.size) : NULL;
+        const uint8_t *colon = word.size > 0 ? memchr(word.data, ':', word.size) : nullptr;
         int64_t number;
-        if (colon == NULL)
+        if (colon == nullptr)
             return false;
         size_t before = (size_t)(colon - word.data);
         if (!parse_number(slice_of(word.data, before), &number) ||
@@ -144,9 +144,9 @@ static bool list_allowed(const struct topic_config *config, struct slice value)
 {
     struct slice rest = value;
     struct slice word;
-    if (strstr(config->name, "throttled.replicas") != NULL)
+    if (strstr(config->name, "throttled.replicas") != nullptr)
         return throttle_allowed(value);
-    if (value.size == 0 || config->values == NULL)
+    if (value.size == 0 || config->values == nullptr)
         return true;
     while (slice_next(&rest, ',', &word)) {
         if (!words_contain(config->values, word))
@@ -172,7 +172,7 @@ bool topic_config_allows(const struct topic_config *config, struct slice value)
         return list_allowed(config, value);
     case CONFIG_STRING:
     case CONFIG_PASSWORD:
-        return config->values == NULL || words_contain(config->values, value);
+        return config->values == nullptr || words_contain(config->values, value);
     }
     return false;
 }
@@ -181,7 +181,7 @@ static void describe_range(const struct topic_config *config, char *out, size_t 
 {
     if (config->type == CONFIG_BOOLEAN)
         snprintf(out, size, "true or false");
-    else if (config->values != NULL)
+    else if (config->values != nullptr)
         snprintf(out, size, "one of %s", config->values);
     else if (config->type == CONFIG_LIST)
         snprintf(out, size, "partition:broker pairs, or *");
@@ -211,7 +211,7 @@ enum error_code topic_config_check(const struct topic_config *config, struct sli
 enum error_code topic_config_check_named(struct slice name, struct slice value, char reason[200])
 {
     const struct topic_config *config = topic_config_find(name);
-    if (config != NULL)
+    if (config != nullptr)
         return topic_config_check(config, value, reason);
     snprintf(reason, 200, "Unknown topic config name: %.*s", (int)MIN(name.size, 100),
              (const char *)name.data);
@@ -228,7 +228,7 @@ enum error_code server_config_check_named(struct slice name, struct slice value,
                  (const char *)name.data);
         return ERR_INVALID_CONFIG;
     }
-    if (config == NULL)
+    if (config == nullptr)
         return ERR_NONE;
     if (unit == 1)
         return topic_config_check(config, value, reason);
@@ -267,7 +267,8 @@ static void layer_set(struct topic_config_layer *layer, struct slice name, struc
 static struct slice default_of(const struct image *img, const struct image_topic *topic,
                                const struct topic_config *config)
 {
-    if (topic == NULL || topic->partitions_count == 0 || strcmp(config->name, TOPIC_MIN_ISR) != 0)
+    if (topic == nullptr || topic->partitions_count == 0 ||
+        strcmp(config->name, TOPIC_MIN_ISR) != 0)
         return slice_from_text(config->default_value);
     return min_isr_wanted(img, MIN_ISR_UNSET, &topic->partitions[0]) > 1 ? SLICE("2") : SLICE("1");
 }
@@ -277,14 +278,14 @@ int topic_config_layers(const struct image *img, const struct image_topic *topic
                         struct topic_config_layer layers[TOPIC_CONFIG_LAYERS_MAX])
 {
     int count = 0;
-    if (node != NULL && strcmp(config->name, TOPIC_UNCLEAN_ELECTION) == 0)
-        node = NULL;
+    if (node != nullptr && strcmp(config->name, TOPIC_UNCLEAN_ELECTION) == 0)
+        node = nullptr;
     struct slice name = slice_from_text(config->name);
-    struct slice value = topic != NULL ? image_topic_config(topic, name) : SLICE_NULL;
+    struct slice value = topic != nullptr ? image_topic_config(topic, name) : SLICE_NULL;
     if (!slice_is_null(value))
         layer_set(&layers[count++], name, value, 1, CONFIG_SOURCE_TOPIC);
 
-    struct slice rest = node != NULL ? slice_from_text(config->server_names) : SLICE_NULL;
+    struct slice rest = node != nullptr ? slice_from_text(config->server_names) : SLICE_NULL;
     int64_t unit;
     while (next_server_name(&rest, &name, &unit)) {
         value = image_broker_config(img, node->node_id, name);
@@ -297,8 +298,8 @@ int topic_config_layers(const struct image *img, const struct image_topic *topic
         if (!slice_is_null(value))
             layer_set(&layers[count++], name, value, unit, CONFIG_SOURCE_DYNAMIC_DEFAULT_BROKER);
     }
-    rest = node != NULL && node->static_value != NULL ? slice_from_text(config->server_names)
-                                                      : SLICE_NULL;
+    rest = node != nullptr && node->static_value != nullptr ? slice_from_text(config->server_names)
+                                                            : SLICE_NULL;
     while (next_server_name(&rest, &name, &unit)) {
         char text[64];
         snprintf(text, sizeof(text), SLICE_FMT, SLICE_ARG(name));
@@ -319,7 +320,7 @@ static struct topic_config_layer *in_force(const struct image *img, const struct
                                            const struct config_node *node,
                                            struct topic_config_layer *layers)
 {
-    CHECK(config != NULL);
+    CHECK(config != nullptr);
     int count = topic_config_layers(img, topic, config, node, layers);
     int i = 0;
     while (i < count - 1 && !topic_config_allows(config, layers[i].value))
@@ -344,7 +345,7 @@ bool topic_config_is_set(const struct image *img, const struct image_topic *topi
 {
     const struct topic_config *config = topic_config_find(slice_from_text(name));
     struct topic_config_layer layers[TOPIC_CONFIG_LAYERS_MAX];
-    return in_force(img, topic, config, NULL, layers)->source != CONFIG_SOURCE_DEFAULT;
+    return in_force(img, topic, config, nullptr, layers)->source != CONFIG_SOURCE_DEFAULT;
 }
 
 bool topic_config_list_has(const struct image *img, const struct image_topic *topic,
@@ -363,6 +364,6 @@ bool topic_config_list_has(const struct image *img, const struct image_topic *to
 
 bool topic_config_is_shown(const struct topic_config *config, const struct image_topic *topic)
 {
-    return !config->ours || config->server_names != NULL ||
+    return !config->ours || config->server_names != nullptr ||
            !slice_is_null(image_topic_config(topic, slice_from_text(config->name)));
 }

@@ -30,7 +30,8 @@ enum error_code topic_config_check_set(const struct image_config *configs, int c
     char least[32], most[32];
     text_of(configs, count, LAG_MIN, least);
     text_of(configs, count, LAG_MAX, most);
-    if (least[0] != '\0' && most[0] != '\0' && strtoll(least, NULL, 10) > strtoll(most, NULL, 10)) {
+    if (least[0] != '\0' && most[0] != '\0' &&
+        strtoll(least, nullptr, 10) > strtoll(most, nullptr, 10)) {
         snprintf(reason, 200, LAG_MIN " (%s) is larger than " LAG_MAX " (%s)", least, most);
         return ERR_INVALID_CONFIG;
     }
@@ -39,7 +40,7 @@ enum error_code topic_config_check_set(const struct image_config *configs, int c
 
 struct image_config *topic_config_set_new(const struct image_config *configs, int *count)
 {
-    struct image_config *sorted = NULL;
+    struct image_config *sorted = nullptr;
     int given = *count;
     *count = 0;
     FOR_EACH (config, configs, given)

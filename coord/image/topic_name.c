@@ -14,13 +14,13 @@ bool topic_name_is_internal(struct slice name)
 
 bool topic_holds_queues(const struct image_topic *t)
 {
-    return t != NULL && memcmp(&t->id, QUEUES_TOPIC_ID, strlen(QUEUES_TOPIC_ID)) == 0 &&
+    return t != nullptr && memcmp(&t->id, QUEUES_TOPIC_ID, strlen(QUEUES_TOPIC_ID)) == 0 &&
            slice_equal(t->name, QUEUES_TOPIC);
 }
 
 bool offsets_topic_is(const struct image_topic *t)
 {
-    return t != NULL && memcmp(&t->id, OFFSETS_TOPIC_ID, strlen(OFFSETS_TOPIC_ID)) == 0 &&
+    return t != nullptr && memcmp(&t->id, OFFSETS_TOPIC_ID, strlen(OFFSETS_TOPIC_ID)) == 0 &&
            slice_equal(t->name, OFFSETS_TOPIC);
 }
 
@@ -94,10 +94,10 @@ static const struct image_topic *find_spelling(const struct image *img, struct s
         at++;
     if (at == name.size) {
         struct slice whole = slice_of(spelling, name.size);
-        return slice_equal(whole, name) ? NULL : image_find_topic(img, whole);
+        return slice_equal(whole, name) ? nullptr : image_find_topic(img, whole);
     }
-    const struct image_topic *found = NULL;
-    for (const char *c = "._"; *c != '\0' && found == NULL; c++) {
+    const struct image_topic *found = nullptr;
+    for (const char *c = "._"; *c != '\0' && found == nullptr; c++) {
         spelling[at] = (uint8_t)*c;
         if (any_begins_with(img, slice_of(spelling, at + 1)))
             found = find_spelling(img, name, spelling, at + 1);
@@ -109,7 +109,7 @@ const struct image_topic *topic_name_find_colliding(const struct image *img, str
 {
     uint8_t spelling[TOPIC_NAME_SIZE_MAX];
     if (name.size == 0 || name.size > sizeof(spelling))
-        return NULL;
+        return nullptr;
     memcpy(spelling, name.data, name.size);
     return find_spelling(img, name, spelling, 0);
 }

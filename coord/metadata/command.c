@@ -19,7 +19,7 @@ struct codec {
 #define CODEC_FIELD(name, type)                                                                    \
     static void codec_##name(const struct codec *k, type *value)                                   \
     {                                                                                              \
-        if (k->w != NULL)                                                                          \
+        if (k->w != nullptr)                                                                       \
             wire_put_##name(k->w, *value);                                                         \
         else                                                                                       \
             *value = wire_get_##name(k->r);                                                        \
@@ -41,7 +41,7 @@ static void codec_u8(const struct codec *k, uint8_t *value)
 
 static void codec_slice(const struct codec *k, struct slice *value)
 {
-    if (k->w != NULL)
+    if (k->w != nullptr)
         wire_put_bytes(k->w, true, false, *value);
     else
         *value = wire_get_bytes(k->r, true, false);
@@ -51,14 +51,14 @@ static void codec_slice(const struct codec *k, struct slice *value)
  * could make a huge command. Once the command is too large anyway, the name is left out. */
 static void codec_repeated(const struct codec *k, struct slice *name)
 {
-    bool too_large = k->w != NULL && k->w->out->size - k->start > QUORUM_COMMAND_BYTES_MAX;
+    bool too_large = k->w != nullptr && k->w->out->size - k->start > QUORUM_COMMAND_BYTES_MAX;
     struct slice nothing = SLICE("");
     codec_slice(k, too_large ? &nothing : name);
 }
 
 static void codec_nullable(const struct codec *k, struct slice *value)
 {
-    if (k->w != NULL)
+    if (k->w != nullptr)
         wire_put_bytes(k->w, true, true, *value);
     else
         *value = wire_get_bytes(k->r, true, true);
@@ -68,7 +68,7 @@ static void codec_nullable(const struct codec *k, struct slice *value)
  * some commands give it a meaning. */
 static void *codec_array(const struct codec *k, void *items, int32_t *count, struct wire_item item)
 {
-    if (k->w == NULL)
+    if (k->w == nullptr)
         return wire_get_array(k->r, true, true, item, count);
     wire_put_count(k->w, true, true, *count);
     return items;
@@ -308,8 +308,8 @@ static void codec_log_report(const struct codec *k, struct log_report *r)
     codec_i64(k, &r->start_offset);
     codec_i64(k, &r->end_offset);
     codec_i32(k, &r->epochs_count);
-    if (k->r != NULL && (r->condition < 0 || r->condition >= LOG_CONDITIONS ||
-                         r->epochs_count < 0 || r->epochs_count > LOG_REPORT_EPOCHS)) {
+    if (k->r != nullptr && (r->condition < 0 || r->condition >= LOG_CONDITIONS ||
+                            r->epochs_count < 0 || r->epochs_count > LOG_REPORT_EPOCHS)) {
         wire_fail(k->r, -EBADMSG);
         return;
     }
@@ -328,7 +328,7 @@ static void fields_report_logs(const struct codec *k, struct report_logs *c)
         codec_i32(k, &log->partition);
         codec_i32(k, &log->leader_epoch);
         codec_log_report(k, &log->report);
-        if (k->r != NULL)
+        if (k->r != nullptr)
             log->report.node_id = c->node_id;
     }
 }

@@ -83,7 +83,7 @@ void command_entry_encode(struct buffer *out, const struct slice *batches, int32
 int command_entry_decode(struct slice entry, struct arena *arena, struct slice **batches,
                          int32_t *count)
 {
-    *batches = NULL;
+    *batches = nullptr;
     *count = 0;
     struct wire_reader r;
     wire_reader_init(&r, entry, arena);
@@ -91,7 +91,7 @@ int command_entry_decode(struct slice entry, struct arena *arena, struct slice *
     if (declared > wire_remaining(&r))
         return -EBADMSG;
     *batches = arena_alloc_array(arena, declared, sizeof(**batches));
-    if (*batches == NULL)
+    if (*batches == nullptr)
         return -ENOMEM;
     *count = (int32_t)declared;
     FOR_EACH (batch, *batches, *count)
@@ -114,7 +114,7 @@ void command_results_encode(struct buffer *out, const struct command_result *res
 int command_results_decode(struct slice bytes, struct command_results *out)
 {
     struct wire_reader r;
-    wire_reader_init(&r, bytes, NULL);
+    wire_reader_init(&r, bytes, nullptr);
     uint32_t count = wire_get_uvarint(&r);
     if (count > wire_remaining(&r) / 3)
         return -EBADMSG;
@@ -129,7 +129,7 @@ int command_results_decode(struct slice bytes, struct command_results *out)
 struct slice command_results_skip(struct slice bytes, int64_t batches)
 {
     struct wire_reader r;
-    wire_reader_init(&r, bytes, NULL);
+    wire_reader_init(&r, bytes, nullptr);
     for (; batches > 0 && r.err == 0; batches--) {
         for (uint32_t left = wire_get_uvarint(&r); left > 0 && r.err == 0; left--) {
             (void)wire_get_i16(&r);

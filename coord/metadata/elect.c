@@ -107,7 +107,7 @@ void election_init(struct election *e, const struct image *img, const struct ima
                            .leader = p->leader,
                            .successor = p->successor};
     e->unclean_allowed =
-        topic_config_number(img, topic, "unclean.leader.election.enable", NULL) != 0;
+        topic_config_number(img, topic, "unclean.leader.election.enable", nullptr) != 0;
     e->last_known_leader = p->leader >= 0 ? p->leader : p->last_known_leader;
     if (level < LEVEL_LAST_KNOWN_LEADER || e->by_logs ||
         !ids_contain(p->replicas, p->replicas_count, e->last_known_leader))
@@ -282,17 +282,17 @@ static bool has_same_log(const struct election *e, const struct log_report *r,
 static void elect_by_logs(struct election *e)
 {
     const struct log_report *best = best_log(e->img, e->topic, e->index, false);
-    if (best == NULL && e->unclean_allowed) {
+    if (best == nullptr && e->unclean_allowed) {
         best = best_log(e->img, e->topic, e->index, true);
-        e->unclean = best != NULL;
+        e->unclean = best != nullptr;
     }
-    e->leader = best != NULL ? best->node_id : -1;
-    if (best == NULL)
+    e->leader = best != nullptr ? best->node_id : -1;
+    if (best == nullptr)
         return;
     struct election_ids isr = {0};
     for (int i = 0; i < e->p->replicas_count; i++) {
         const struct log_report *r = partition_find_report(e->p, e->p->replicas[i]);
-        if (r == NULL || (r != best && !has_same_log(e, r, best)))
+        if (r == nullptr || (r != best && !has_same_log(e, r, best)))
             continue;
         election_add(&isr, r->node_id);
         election_remove(&e->unsure, r->node_id);

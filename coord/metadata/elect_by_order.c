@@ -7,7 +7,8 @@
  * come back by itself. */
 static bool last_leader_returns(const struct election *e)
 {
-    return e->last_known_leader >= 0 && image_find_broker(e->img, e->last_known_leader) != NULL &&
+    return e->last_known_leader >= 0 &&
+           image_find_broker(e->img, e->last_known_leader) != nullptr &&
            !election_has(&e->offline, e->last_known_leader);
 }
 

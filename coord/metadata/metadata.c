@@ -19,7 +19,7 @@ struct metadata *metadata_new(void)
 
 void metadata_free(struct metadata *m)
 {
-    if (m == NULL)
+    if (m == nullptr)
         return;
     FOR_EACH (stream, m->streams.items, m->streams.count)
         slice_free(stream->results);
@@ -101,13 +101,13 @@ static struct stream *stream_find(struct metadata *m, int32_t node_id, struct uu
         if (stream->node_id == node_id && uuid_equal(stream->incarnation, incarnation))
             return stream;
     }
-    return NULL;
+    return nullptr;
 }
 
 static struct stream *stream_get(struct metadata *m, int32_t node_id, struct uuid incarnation)
 {
     struct stream *found = stream_find(m, node_id, incarnation);
-    if (found != NULL)
+    if (found != nullptr)
         return found;
     size_t at = 0;
     for (; at < m->streams.count; at++) {
@@ -203,13 +203,13 @@ static void apply_batch(struct apply *a, struct slice bytes, struct command_resu
     struct command_batch batch;
     CHECK(command_batch_decode(bytes, a->arena, &batch) == 0);
     const struct stream *stream = stream_find(a->m, batch.node_id, batch.incarnation);
-    if (stream != NULL && batch.sequence <= stream->sequence) {
+    if (stream != nullptr && batch.sequence <= stream->sequence) {
         uint64_t later = (uint64_t)stream->sequence - (uint64_t)batch.sequence;
         replay_results(command_results_skip(stream->results, (int64_t)MIN(later, INT32_MAX)), a,
                        batch.commands_count, results);
         return;
     }
-    if (batch.ahead > 0 && (stream == NULL || batch.sequence - 1 != stream->sequence) &&
+    if (batch.ahead > 0 && (stream == nullptr || batch.sequence - 1 != stream->sequence) &&
         !MUTANT(MUTANT_BATCH_OVERTAKES)) {
         results_push(results, COMMAND_TOO_EARLY, batch.commands_count);
         return;
@@ -276,8 +276,8 @@ void metadata_load_resource(struct metadata *m, int8_t kind, struct slice name,
 {
     m->img = image_own(m->img);
     const struct image_resource *r = image_find_resource(m->img, kind, name);
-    int count = r != NULL ? r->configs_count : 0;
-    struct image_config *configs = r != NULL ? configs_copy(r->configs, count) : NULL;
+    int count = r != nullptr ? r->configs_count : 0;
+    struct image_config *configs = r != nullptr ? configs_copy(r->configs, count) : nullptr;
     configs_put(&configs, &count, config.name, config.value);
     image_put_resource(m->img, kind, name, configs, count);
 }

@@ -124,7 +124,7 @@ enum error_code apply_create_token(struct apply *a, const struct create_token *c
 enum error_code apply_expire_token(struct apply *a, const struct expire_token *c)
 {
     const struct image_token *found = image_find_token(a->m->img, c->id);
-    if (found == NULL)
+    if (found == nullptr)
         return ERR_DELEGATION_TOKEN_NOT_FOUND;
     if (c->expiry_ms >= 0 && found->expiry_ms < c->time_ms)
         return ERR_DELEGATION_TOKEN_EXPIRED;

@@ -14,7 +14,7 @@
 static void level_begin(struct apply *a, int64_t level)
 {
     char text[24];
-    struct image_config *configs = NULL;
+    struct image_config *configs = nullptr;
     int count = 0;
     snprintf(text, sizeof(text), "%lld", (long long)level);
     configs_put(&configs, &count, SLICE(LEVEL_FEATURE), slice_from_text(text));
@@ -64,14 +64,14 @@ static enum error_code check_registration(struct apply *a, const struct register
         return apply_refuse(a->reason, ERR_UNSUPPORTED_VERSION,
                             "Broker %d runs a version that is too old for the cluster's metadata",
                             c->node_id);
-    if (old == NULL && drain_is_wanted(a->m->img, c->node_id))
+    if (old == nullptr && drain_is_wanted(a->m->img, c->node_id))
         return apply_refuse(a->reason, ERR_BROKER_ID_NOT_REGISTERED,
                             "Broker %d was drained: it cannot register until the drain is canceled",
                             c->node_id);
-    if (old != NULL && !old->fenced)
+    if (old != nullptr && !old->fenced)
         return apply_refuse(a->reason, ERR_DUPLICATE_BROKER_REGISTRATION,
                             "Another process with node id %d is alive", c->node_id);
-    if (old != NULL && level_of(a->m->img) >= LEVEL_FORMER_EPOCH && c->former_epoch < old->epoch)
+    if (old != nullptr && level_of(a->m->img) >= LEVEL_FORMER_EPOCH && c->former_epoch < old->epoch)
         return apply_refuse(a->reason, ERR_STALE_BROKER_EPOCH,
                             "Broker %d has a newer registration than this process", c->node_id);
     return ERR_NONE;
@@ -80,7 +80,7 @@ static enum error_code check_registration(struct apply *a, const struct register
 enum error_code apply_register_broker(struct apply *a, const struct register_broker *c)
 {
     const struct image_broker *old = image_find_broker(a->m->img, c->node_id);
-    if (old != NULL && uuid_equal(old->incarnation, c->incarnation)) {
+    if (old != nullptr && uuid_equal(old->incarnation, c->incarnation)) {
         apply_answer_int64(a, old->epoch);
         return ERR_NONE;
     }
@@ -89,11 +89,12 @@ enum error_code apply_register_broker(struct apply *a, const struct register_bro
         return err;
     /* A broker that is not registered may still have partitions, if it was unregistered before.
      * Nothing is known about its disk then, so its last stop does not count as clean. */
-    bool clean = old != NULL && (c->clean_epoch == old->epoch ||
-                                 (MUTANT(MUTANT_ANY_CLEAN_STOP_COUNTS) && c->clean_epoch >= 0));
+    bool clean = old != nullptr && (c->clean_epoch == old->epoch ||
+                                    (MUTANT(MUTANT_ANY_CLEAN_STOP_COUNTS) && c->clean_epoch >= 0));
     struct image_broker values = {.node_id = c->node_id,
                                   .incarnation = c->incarnation,
-                                  .epoch = old != NULL ? MAX(a->index, old->epoch + 1) : a->index,
+                                  .epoch =
+                                      old != nullptr ? MAX(a->index, old->epoch + 1) : a->index,
                                   .fenced = true,
                                   .starting = level_of(a->m->img) >= LEVEL_LOGS_COMPARED,
                                   .rack = c->rack,
@@ -112,7 +113,7 @@ enum error_code apply_register_broker(struct apply *a, const struct register_bro
 static enum error_code check_change(struct apply *a, const struct broker_change *c)
 {
     const struct image_broker *b = image_find_broker(a->m->img, c->node_id);
-    if (b == NULL)
+    if (b == nullptr)
         return apply_refuse(a->reason, ERR_BROKER_ID_NOT_REGISTERED, "Broker %d is not registered",
                             c->node_id);
     if (c->broker_epoch != -1 && c->broker_epoch != b->epoch)
@@ -154,7 +155,7 @@ static enum error_code set_state(struct apply *a, const struct broker_change *c,
 enum error_code apply_fence_broker(struct apply *a, const struct broker_change *c)
 {
     const struct image_broker *b = image_find_broker(a->m->img, c->node_id);
-    return set_state(a, c, true, b != NULL && b->shutting_down);
+    return set_state(a, c, true, b != nullptr && b->shutting_down);
 }
 
 enum error_code apply_fence_brokers(struct apply *a, const struct fence_brokers *c)
@@ -163,7 +164,7 @@ enum error_code apply_fence_brokers(struct apply *a, const struct fence_brokers 
     FOR_EACH (dead, c->brokers, c->brokers_count) {
         const struct image_broker *b =
             image_find_registration(a->m->img, dead->node_id, dead->broker_epoch);
-        if (b != NULL)
+        if (b != nullptr)
             changed = state_store(a, dead->node_id, true, b->shutting_down) || changed;
     }
     if (changed)
@@ -174,7 +175,7 @@ enum error_code apply_fence_brokers(struct apply *a, const struct fence_brokers 
 enum error_code apply_unfence_broker(struct apply *a, const struct broker_change *c)
 {
     const struct image_broker *b = image_find_broker(a->m->img, c->node_id);
-    if (b != NULL && b->shutting_down)
+    if (b != nullptr && b->shutting_down)
         return apply_refuse(a->reason, ERR_INVALID_REQUEST, "Broker %d is shutting down",
                             c->node_id);
     return set_state(a, c, false, false);
@@ -183,7 +184,7 @@ enum error_code apply_unfence_broker(struct apply *a, const struct broker_change
 enum error_code apply_shutdown_broker(struct apply *a, const struct broker_change *c)
 {
     const struct image_broker *b = image_find_broker(a->m->img, c->node_id);
-    return set_state(a, c, b != NULL && b->fenced, true);
+    return set_state(a, c, b != nullptr && b->fenced, true);
 }
 
 enum error_code apply_demote_broker(struct apply *a, const struct demote_broker *c)

@@ -42,7 +42,7 @@ static const struct topic_config *config_of(struct slice name, enum scope scope)
 {
     int64_t unit;
     if (scope == SCOPE_OTHER)
-        return NULL;
+        return nullptr;
     return scope == SCOPE_TOPIC ? topic_config_find(name) : topic_config_find_server(name, &unit);
 }
 
@@ -51,7 +51,7 @@ static const struct topic_config *config_of(struct slice name, enum scope scope)
 static bool is_list(struct slice name, enum scope scope)
 {
     const struct topic_config *config = config_of(name, scope);
-    return scope == SCOPE_OTHER || (config != NULL && config->type == CONFIG_LIST) ||
+    return scope == SCOPE_OTHER || (config != nullptr && config->type == CONFIG_LIST) ||
            slice_equal(name, CORDONED_LOG_DIRS);
 }
 
@@ -61,10 +61,10 @@ static bool list_next(const struct image *img, struct slice *rest, struct slice 
         return slice_next(rest, ',', word);
     if (slice_is_null(*rest))
         return false;
-    const uint8_t *end = rest->size > 0 ? memchr(rest->data, ',', rest->size) : NULL;
-    size_t size = end != NULL ? (size_t)(end - rest->data) : rest->size;
+    const uint8_t *end = rest->size > 0 ? memchr(rest->data, ',', rest->size) : nullptr;
+    size_t size = end != nullptr ? (size_t)(end - rest->data) : rest->size;
     *word = slice_of(rest->data, size);
-    *rest = end != NULL ? slice_of(end + 1, rest->size - size - 1) : SLICE_NULL;
+    *rest = end != nullptr ? slice_of(end + 1, rest->size - size - 1) : SLICE_NULL;
     return true;
 }
 
@@ -100,9 +100,9 @@ static struct slice value_now(const struct image *img, const struct settings *s,
 {
     struct slice value = configs_find(s->configs, s->count, name);
     const struct topic_config *config = config_of(name, scope);
-    if (!slice_is_null(value) || config == NULL)
+    if (!slice_is_null(value) || config == nullptr)
         return value;
-    topic_config_layers(img, NULL, config, NULL, layers);
+    topic_config_layers(img, nullptr, config, nullptr, layers);
     return layers[0].value;
 }
 
@@ -127,7 +127,7 @@ static enum error_code operate(const struct image *img, struct settings *s,
     if (op->name.size == 0 || op->name.size > CONFIG_NAME_MAX || op->value.size > CONFIG_VALUE_MAX)
         return apply_refuse(reason, ERR_INVALID_CONFIG,
                             "Name or value of a configuration is too long");
-    if (!w->checked && scope == SCOPE_TOPIC && topic_config_find(op->name) == NULL &&
+    if (!w->checked && scope == SCOPE_TOPIC && topic_config_find(op->name) == nullptr &&
         op->operation != CONFIG_DELETE)
         return topic_config_check_named(op->name, op->value, reason);
     switch (op->operation) {
@@ -221,10 +221,10 @@ static enum error_code prepare(const struct image *img, const struct wish *w, st
 static struct settings settings_now(const struct image *img, const struct alter_configs *c)
 {
     const struct image_topic *topic =
-        slice_is_null(c->topic) ? NULL : image_find_topic(img, c->topic);
-    if (c->replace_all || (topic == NULL && !slice_is_null(c->topic)))
+        slice_is_null(c->topic) ? nullptr : image_find_topic(img, c->topic);
+    if (c->replace_all || (topic == nullptr && !slice_is_null(c->topic)))
         return (struct settings){0};
-    if (topic != NULL)
+    if (topic != nullptr)
         return (struct settings){configs_copy(topic->configs, topic->configs_count),
                                  topic->configs_count};
     return (struct settings){configs_copy(img->broker_configs, img->broker_configs_count),
@@ -235,7 +235,7 @@ static enum error_code check(const struct image *img, const struct alter_configs
                              struct settings *s, char reason[REASON_SIZE])
 {
     *s = (struct settings){0};
-    if (!slice_is_null(c->topic) && image_find_topic(img, c->topic) == NULL)
+    if (!slice_is_null(c->topic) && image_find_topic(img, c->topic) == nullptr)
         return apply_refuse(reason, ERR_UNKNOWN_TOPIC_OR_PARTITION, "No such topic");
     *s = settings_now(img, c);
     struct wish wish = {slice_is_null(c->topic) ? SCOPE_SERVER : SCOPE_TOPIC, 0, checked, c->ops,
@@ -300,12 +300,12 @@ static enum error_code check_resource(const struct image *img, const struct alte
     if (c->name.size == 0 || c->name.size > RESOURCE_NAME_MAX)
         return apply_refuse(reason, ERR_INVALID_REQUEST,
                             "A resource's name must have 1 to %d bytes", RESOURCE_NAME_MAX);
-    if (r == NULL && c->kind == RESOURCE_MIRROR)
+    if (r == nullptr && c->kind == RESOURCE_MIRROR)
         return apply_refuse(reason, ERR_RESOURCE_NOT_FOUND, "There is no such mirror");
-    if (r == NULL && img->resources != NULL && img->resources->count >= RESOURCES_MAX)
+    if (r == nullptr && img->resources != nullptr && img->resources->count >= RESOURCES_MAX)
         return apply_refuse(reason, ERR_POLICY_VIOLATION, "More than %d resources have settings",
                             RESOURCES_MAX);
-    if (r != NULL && !c->replace_all)
+    if (r != nullptr && !c->replace_all)
         *s = (struct settings){configs_copy(r->configs, r->configs_count), r->configs_count};
     struct wish wish = {c->kind == RESOURCE_BROKER ? SCOPE_SERVER : SCOPE_OTHER, c->kind, checked,
                         c->ops, c->ops_count};
@@ -348,7 +348,7 @@ void broker_config_put(struct apply *a, int32_t node_id, struct slice name, stru
     struct slice id = arena_printf(a->arena, "%d", node_id);
     const struct image_resource *r = image_find_resource(a->m->img, RESOURCE_BROKER, id);
     struct settings s = {0};
-    if (r != NULL)
+    if (r != nullptr)
         s = (struct settings){configs_copy(r->configs, r->configs_count), r->configs_count};
     configs_put(&s.configs, &s.count, name, value);
     image_put_resource(apply_image(a), RESOURCE_BROKER, id, s.configs, s.count);

@@ -46,7 +46,7 @@ void deleted_note_txn(struct apply *a, const struct txn *t)
     struct uuid last = UUID_ZERO;
     FOR_EACH (p, t->partitions.items, txn_is_ending(t->state) ? t->partitions.count : 0) {
         const struct deleted_topic *row = image_find_deleted(a->m->img, p->topic_id);
-        if (row == NULL || uuid_equal(row->id, last))
+        if (row == nullptr || uuid_equal(row->id, last))
             continue;
         struct markers markers = {0};
         last = row->id;
@@ -89,7 +89,7 @@ void deleted_keep(struct apply *a, const struct delete_and_keep *c)
                                 .deleted_ms = c->time_ms,
                                 .until_ms = c->until_ms,
                                 .tiered = image_topic_is_tiered(img, topic) ||
-                                          topic->partitions[0].tier != NULL,
+                                          topic->partitions[0].tier != nullptr,
                                 .value = deleted_content_encode(img, topic, a->arena)};
     struct markers markers = {0};
     MAP_FOR_EACH (entry, &a->m->txns)
@@ -110,7 +110,7 @@ void deleted_purge(struct apply *a, struct uuid id)
 static bool is_kept(const struct image *img, struct uuid id, int64_t deleted_index)
 {
     const struct deleted_topic *row = image_find_deleted(img, id);
-    return row != NULL && row->deleted_index == deleted_index;
+    return row != nullptr && row->deleted_index == deleted_index;
 }
 
 enum error_code apply_purge_topic(struct apply *a, const struct purge_topic *c)
@@ -136,11 +136,11 @@ enum error_code metadata_check_undelete_topic(const struct image *img,
         return apply_refuse(reason, ERR_INVALID_TOPIC_EXCEPTION,
                             "This is the name of an internal topic");
     const struct image_topic *other = image_find_topic(img, c->name);
-    if (other != NULL && uuid_equal(other->id, c->replaced.topic_id))
+    if (other != nullptr && uuid_equal(other->id, c->replaced.topic_id))
         return metadata_check_delete_topic(img, other, reason);
-    if (other == NULL)
+    if (other == nullptr)
         other = topic_name_find_colliding(img, c->name);
-    if (other != NULL)
+    if (other != nullptr)
         return apply_refuse(reason, ERR_TOPIC_ALREADY_EXISTS,
                             "Another topic has the name '%.*s' now",
                             (int)MIN(other->name.size, 150), (const char *)other->name.data);
@@ -156,7 +156,7 @@ static void mirror_settle(const struct image *img, struct image_topic *topic, bo
         m->reason = SLICE("it was deleted here, and undeleted");
     } else {
         m->state = MIRROR_PROMOTED;
-        if (renamed || image_find_mirror(img, m->name) == NULL)
+        if (renamed || image_find_mirror(img, m->name) == nullptr)
             m->name = SLICE("");
     }
     FOR_EACH (p, m->partitions, m->partitions_count)
@@ -174,7 +174,7 @@ static void topic_put(struct apply *a, const struct image_topic *kept, int64_t r
         struct image_partition *p = &topic->partitions[i];
         p->leader_epoch++;
         p->partition_epoch++;
-        if (p->tier == NULL)
+        if (p->tier == nullptr)
             continue;
         p->tier = image_tier_copy(p->tier); /* it was in the arena */
         apply_changed(a,
@@ -188,7 +188,7 @@ enum error_code apply_undelete_topic(struct apply *a, const struct undelete_topi
 {
     struct uuid id = c->topic_id;
     enum error_code err = metadata_check_undelete_topic(a->m->img, c, a->reason);
-    if (err == ERR_NONE && image_find_topic(a->m->img, c->name) != NULL)
+    if (err == ERR_NONE && image_find_topic(a->m->img, c->name) != nullptr)
         err = apply_delete_and_keep(a, &c->replaced);
     if (err != ERR_NONE)
         return err;
@@ -196,13 +196,13 @@ enum error_code apply_undelete_topic(struct apply *a, const struct undelete_topi
         &deleted_content_decode(image_find_deleted(a->m->img, id), a->arena)->topic;
     bool renamed = !slice_equal(kept->name, c->name);
     kept->name = c->name;
-    if (kept->mirror != NULL)
+    if (kept->mirror != nullptr)
         mirror_settle(a->m->img, kept, renamed);
     topic_put(a, kept, c->retention_from_ms);
     apply_changed(a,
                   (struct change){.kind = CHANGE_OFFSETS_KEPT, .topic_id = id, .topic = c->name});
     shares_copy(a, id, TABLE_deleted_shares, TABLE_share_partitions);
-    if (renamed || image_find_undeleted(a->m->img, id) == NULL)
+    if (renamed || image_find_undeleted(a->m->img, id) == nullptr)
         apply_put_rows(a, TABLE_undeleted_topics,
                        &(struct undeleted_topic){id, renamed ? a->index : 0}, 1);
     apply_remove_rows_of_topic(a, TABLE_deleted_shares, id);

@@ -36,7 +36,7 @@ static void digest_reports(struct wire_writer *w, const struct image_partition *
 
 static void digest_tier(struct wire_writer *w, const struct image_tier *head)
 {
-    if (head == NULL)
+    if (head == nullptr)
         return;
     wire_put_i64(w, head->version);
     wire_put_i64(w, head->life);
@@ -120,7 +120,8 @@ static void digest_list(struct wire_writer *w, const struct image *img, enum tab
     static const int ACL_ORDER[] = {0, 1, 5, 6, 2, 3, 4};
     const struct row_kind *kind = ROW_KINDS[table];
     if (kind->large) {
-        for (const void *row = NULL; (row = image_seek_row(img, table, row, ROW_AFTER)) != NULL;)
+        for (const void *row = nullptr;
+             (row = image_seek_row(img, table, row, ROW_AFTER)) != nullptr;)
             FOR_EACH (f, kind->fields, kind->fields_count)
                 digest_field(w, row, f);
         return;
@@ -146,7 +147,7 @@ static void digest_slots(struct wire_writer *w, const struct image *img)
 
 static void digest_resources(struct wire_writer *w, const struct image_resources *rs)
 {
-    for (int i = 0; rs != NULL && i < rs->count; i++) {
+    for (int i = 0; rs != nullptr && i < rs->count; i++) {
         wire_put_i8(w, rs->items[i].kind);
         wire_put_bytes(w, true, true, rs->items[i].name);
         digest_configs(w, rs->items[i].configs, rs->items[i].configs_count);

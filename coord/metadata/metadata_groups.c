@@ -43,7 +43,7 @@ enum error_code apply_put_group_parts(struct apply *a, const struct put_group_pa
 
 bool commit_is_late(const struct apply *a, const struct command_offset *row)
 {
-    return image_find_topic(a->m->img, row->topic) == NULL &&
+    return image_find_topic(a->m->img, row->topic) == nullptr &&
            level_of(a->m->img) >= LEVEL_OFFSETS_OF_TOPICS;
 }
 

@@ -43,7 +43,7 @@ void handovers_follow(struct apply *a, size_t first_change)
             continue;
         const struct image_topic *t = image_find_topic_by_id(a->m->img, c->topic_id);
         const struct image_partition *p = image_find_partition(t, c->partition);
-        if (p != NULL && p->removing_count > 0 && p->leader >= 0 &&
+        if (p != nullptr && p->removing_count > 0 && p->leader >= 0 &&
             level_of(a->m->img) >= LEVEL_HANDOVERS)
             reassignment_settle(a, c->topic_id, c->partition);
     }

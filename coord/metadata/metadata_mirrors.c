@@ -27,7 +27,7 @@ static const int WAYS[MIRROR_STATES] = {
 
 static enum error_code check_mirror(struct apply *a, struct slice name)
 {
-    if (image_find_mirror(a->m->img, name) != NULL)
+    if (image_find_mirror(a->m->img, name) != nullptr)
         return ERR_NONE;
     return apply_refuse(a->reason, ERR_RESOURCE_NOT_FOUND, "There is no mirror '%.*s'",
                         NAME_ARG(name));
@@ -47,8 +47,8 @@ static struct image_topic *topic_edit(struct apply *a, struct uuid id)
                                             .reason = {(const uint8_t *)"", 0}};
     struct image_topic *topic = image_edit_topic(apply_image(a), id);
     struct topic_mirror *old = topic->mirror;
-    if (old == NULL || old->partitions_count < topic->partitions_count) {
-        topic->mirror = topic_mirror_copy(old != NULL ? old : &NEW, topic->partitions_count);
+    if (old == nullptr || old->partitions_count < topic->partitions_count) {
+        topic->mirror = topic_mirror_copy(old != nullptr ? old : &NEW, topic->partitions_count);
         topic_mirror_free(old);
     }
     return topic;
@@ -120,13 +120,13 @@ enum error_code apply_create_mirror(struct apply *a, const struct create_mirror 
                             MIRROR_NAME_MAX);
     if (slice_equal(source_id, a->m->img->cluster_id))
         return apply_refuse(a->reason, ERR_INVALID_REQUEST, "The source is this cluster itself");
-    if (image_find_mirror(a->m->img, c->name) != NULL)
+    if (image_find_mirror(a->m->img, c->name) != nullptr)
         return apply_refuse(a->reason, ERR_DUPLICATE_RESOURCE, "Mirror '%.*s' exists already",
                             NAME_ARG(c->name));
     (void)image_mirrors(a->m->img, &count);
     if (count >= MIRRORS_MAX)
         return apply_refuse(a->reason, ERR_POLICY_VIOLATION, "There are %d mirrors already", count);
-    struct image_config *configs = NULL;
+    struct image_config *configs = nullptr;
     count = 0;
     FOR_EACH (config, c->configs, c->configs_count)
         configs_put(&configs, &count, config->name, config->value);
@@ -137,7 +137,7 @@ enum error_code apply_create_mirror(struct apply *a, const struct create_mirror 
 
 static bool is_of(const struct image_topic *topic, struct slice mirror)
 {
-    return topic->mirror != NULL && slice_equal(topic->mirror->name, mirror);
+    return topic->mirror != nullptr && slice_equal(topic->mirror->name, mirror);
 }
 
 static void topic_leave(struct apply *a, struct uuid id, int64_t time_ms)
@@ -172,7 +172,7 @@ enum error_code apply_delete_mirror(struct apply *a, const struct delete_mirror 
         if (is_of(a->m->img->topics[i], c->name))
             topic_leave(a, a->m->img->topics[i]->id, c->time_ms);
     apply_release_schemas(a, c->name);
-    mirror_put(a, c->name, NULL, 0);
+    mirror_put(a, c->name, nullptr, 0);
     apply_changed(
         a, (struct change){.kind = CHANGE_MIRROR_POINT, .key = c->name, .value = SLICE_NULL});
     return ERR_NONE;
@@ -206,7 +206,7 @@ enum error_code apply_mirror_topic(struct apply *a, const struct mirror_topic *c
     bool grows = topic_is_mirrored(old) && is_of(old, c->mirror) &&
                  uuid_equal(old->mirror->source_id, c->source_id);
     int32_t first = grows ? old->partitions_count : 0;
-    struct create_partitions more = {c->create.name, c->create.partitions, NULL, -1};
+    struct create_partitions more = {c->create.name, c->create.partitions, nullptr, -1};
     if (grows && more.count <= first)
         return ERR_NONE;
     err = grows ? partitions_add(a, &more) : apply_create_topic(a, &c->create);
@@ -236,7 +236,7 @@ static bool may_cut_objects(const struct image *img, const struct change_mirrore
                             const struct command_mirror_end *end)
 {
     bool follows = begins_to_follow(topic, c);
-    if (tier == NULL || tier->objects == 0)
+    if (tier == nullptr || tier->objects == 0)
         return false;
     if (level_of(img) < LEVEL_TIER_HOLDS)
         return follows || c->state == MIRROR_SEALED;
@@ -255,7 +255,7 @@ static enum error_code check_ends(struct apply *a, const struct change_mirrored 
                             "Topic '%.*s' has %d partitions, not %d", NAME_ARG(topic->name),
                             topic->partitions_count, MAX(t->ends_count, 0));
     for (int32_t i = 0; i < topic->partitions_count; i++) {
-        const struct command_mirror_end *end = t->ends_count > 0 ? &t->ends[i] : NULL;
+        const struct command_mirror_end *end = t->ends_count > 0 ? &t->ends[i] : nullptr;
         int32_t epoch = topic->partitions[i].leader_epoch;
         if (c->state == MIRROR_PROMOTED && epoch > INT32_MAX - 10 * MIRROR_EPOCHS_PROMOTED)
             return apply_refuse(a->reason, ERR_INVALID_REQUEST,
@@ -264,8 +264,8 @@ static enum error_code check_ends(struct apply *a, const struct change_mirrored 
             return apply_refuse(a->reason, ERR_INVALID_REQUEST,
                                 "Topic '%.*s' has records in the store, where they cannot be cut",
                                 NAME_ARG(topic->name));
-        if (end != NULL && (end->offset < (follows || c->cuts ? 0 : -1) || end->epoch < -1 ||
-                            end->commits.size % 8 != 0))
+        if (end != nullptr && (end->offset < (follows || c->cuts ? 0 : -1) || end->epoch < -1 ||
+                               end->commits.size % 8 != 0))
             return apply_refuse(a->reason, ERR_INVALID_REQUEST, "The end of %.*s-%d is not valid",
                                 NAME_ARG(topic->name), i);
         if (follows && (end->own_epoch <= epoch || end->own_epoch > MIRROR_SOURCE_EPOCH_MAX))
@@ -280,7 +280,7 @@ static enum error_code check_change(struct apply *a, const struct change_mirrore
                                     const struct command_mirrored *t)
 {
     const struct image_topic *topic = image_find_topic_by_id(a->m->img, t->topic_id);
-    if (topic == NULL)
+    if (topic == nullptr)
         return apply_refuse(a->reason, ERR_UNKNOWN_TOPIC_ID, "No topic has this id");
     enum mirror_state state = topic_mirror_state(topic);
     if (state != MIRROR_NONE && state != MIRROR_PROMOTED && !is_of(topic, c->mirror))
@@ -425,7 +425,7 @@ int64_t metadata_offsets_epochs(const struct image *img, const struct commit_off
     FOR_EACH (row, c->offsets, c->offsets_count) {
         const struct image_topic *topic = image_find_topic(img, row->topic);
         const struct image_partition *p = image_find_partition(topic, row->partition);
-        sum += p != NULL ? p->leader_epoch : 0;
+        sum += p != nullptr ? p->leader_epoch : 0;
     }
     return sum;
 }
@@ -460,7 +460,7 @@ static enum error_code check_note(const struct image *img, const struct mirror_n
 {
     const struct image_topic *topic = image_find_topic_by_id(img, n->topic_id);
     const struct image_partition *p = image_find_partition(topic, n->partition);
-    if (p == NULL || topic->mirror == NULL)
+    if (p == nullptr || topic->mirror == nullptr)
         return ERR_UNKNOWN_TOPIC_OR_PARTITION;
     if (n->leader_epoch != -1 && n->leader_epoch != p->leader_epoch)
         return ERR_FENCED_LEADER_EPOCH;
@@ -528,7 +528,7 @@ enum error_code apply_note_mirrored(struct apply *a, const struct note_mirrored 
 void topic_mirror_digest(const struct image_topic *topic, struct wire_writer *w)
 {
     const struct topic_mirror *m = topic->mirror;
-    if (m == NULL)
+    if (m == nullptr)
         return;
     wire_put_bytes(w, true, true, m->name);
     wire_put_uuid(w, m->source_id);

@@ -30,7 +30,7 @@ void replicas_return(struct apply *a, int32_t node_id)
         for (int32_t k = 0; k < topic->partitions_count; k++) {
             const struct image_partition *p = &topic->partitions[k];
             if (!ids_contain(p->offline, p->offline_count, node_id) &&
-                partition_find_report(p, node_id) == NULL)
+                partition_find_report(p, node_id) == nullptr)
                 continue;
             struct election e;
             topic = partition_edit(a, topic->id, k);
@@ -44,7 +44,7 @@ void replicas_return(struct apply *a, int32_t node_id)
 
 static enum error_code check_broker(struct apply *a, int32_t node_id, int64_t broker_epoch)
 {
-    if (image_find_registration(a->m->img, node_id, broker_epoch) == NULL)
+    if (image_find_registration(a->m->img, node_id, broker_epoch) == nullptr)
         return apply_refuse(a->reason, ERR_STALE_BROKER_EPOCH,
                             "The broker was registered again since");
     return ERR_NONE;
@@ -83,10 +83,10 @@ enum error_code apply_replica_failed(struct apply *a, const struct replica_faile
     if (err != ERR_NONE)
         return err;
     const struct image_topic *topic = image_find_topic_by_id(img, c->topic_id);
-    if (topic == NULL)
+    if (topic == nullptr)
         return apply_refuse(a->reason, ERR_UNKNOWN_TOPIC_ID, "No topic has this id");
     const struct image_partition *p = image_find_partition(topic, c->partition);
-    if (p == NULL)
+    if (p == nullptr)
         return apply_refuse(a->reason, ERR_UNKNOWN_TOPIC_OR_PARTITION, "No such partition");
     if (c->serves && p->isr_count == 1 && p->isr[0] == c->node_id)
         return apply_refuse(a->reason, ERR_INELIGIBLE_REPLICA, "No other replica is in sync");
@@ -104,9 +104,9 @@ enum error_code apply_replica_failed(struct apply *a, const struct replica_faile
 static bool is_current(const struct image_partition *p, const struct command_log *log)
 {
     int32_t id = log->report.node_id;
-    return p != NULL && p->leader < 0 && p->leader_epoch == log->leader_epoch &&
+    return p != nullptr && p->leader < 0 && p->leader_epoch == log->leader_epoch &&
            ids_contain(p->replicas, p->replicas_count, id) &&
-           partition_find_report(p, id) == NULL &&
+           partition_find_report(p, id) == nullptr &&
            log_report_is_usable(&log->report) != ids_contain(p->offline, p->offline_count, id);
 }
 
@@ -117,7 +117,7 @@ enum error_code apply_report_logs(struct apply *a, const struct report_logs *c)
         return err;
     FOR_EACH (log, c->logs, c->logs_count) {
         const struct image_topic *found = image_find_topic_by_id(a->m->img, log->topic_id);
-        if (found == NULL || !is_current(image_find_partition(found, log->partition), log))
+        if (found == nullptr || !is_current(image_find_partition(found, log->partition), log))
             continue;
         struct election e;
         struct image_topic *topic = partition_edit(a, log->topic_id, log->partition);

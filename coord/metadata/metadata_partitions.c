@@ -97,7 +97,7 @@ void topic_reconsider(struct apply *a, struct uuid topic_id)
 static enum error_code check_epochs(const struct image *img, const struct alter_partition *c,
                                     const struct image_partition *p, char reason[REASON_SIZE])
 {
-    if (image_find_registration(img, c->node_id, c->broker_epoch) == NULL)
+    if (image_find_registration(img, c->node_id, c->broker_epoch) == nullptr)
         return apply_refuse(reason, ERR_STALE_BROKER_EPOCH, "Another registration is current");
     if (c->leader_epoch > p->leader_epoch || c->partition_epoch > p->partition_epoch)
         return apply_refuse(reason, ERR_NOT_CONTROLLER,
@@ -130,7 +130,7 @@ static enum error_code check_isr(const struct image *img, const struct alter_par
     FOR_EACH (member, c->isr, c->isr_count) {
         const struct image_broker *b = image_find_broker(img, member->node_id);
         /* A leader that is shutting down stays until another replica can take over (elect.c). */
-        bool able = b != NULL && !b->fenced && (!b->shutting_down || b->node_id == c->node_id);
+        bool able = b != nullptr && !b->fenced && (!b->shutting_down || b->node_id == c->node_id);
         if (!able || (member->broker_epoch != -1 && member->broker_epoch != b->epoch))
             return apply_refuse(reason, ERR_INELIGIBLE_REPLICA, "Broker %d may not join an ISR now",
                                 member->node_id);
@@ -145,10 +145,10 @@ enum error_code apply_alter_partition(struct apply *a, const struct alter_partit
 {
     const struct image *img = a->m->img;
     const struct image_topic *topic = image_find_topic_by_id(img, c->topic_id);
-    if (topic == NULL)
+    if (topic == nullptr)
         return apply_refuse(a->reason, ERR_UNKNOWN_TOPIC_ID, "No topic has this id");
     const struct image_partition *p = image_find_partition(topic, c->partition);
-    if (p == NULL)
+    if (p == nullptr)
         return apply_refuse(a->reason, ERR_UNKNOWN_TOPIC_OR_PARTITION, "No such partition");
     int32_t isr[IMAGE_REPLICAS_MAX];
     enum error_code err = check_epochs(img, c, p, a->reason);
@@ -209,7 +209,7 @@ static enum error_code elect_named(struct apply *a, bool unclean,
                                    const struct command_partition *named)
 {
     const struct image_topic *topic = image_find_topic(a->m->img, named->topic);
-    if (topic == NULL || image_find_partition(topic, named->partition) == NULL)
+    if (topic == nullptr || image_find_partition(topic, named->partition) == nullptr)
         return ERR_UNKNOWN_TOPIC_OR_PARTITION;
     return elect(a, unclean, topic->id, named->partition);
 }

@@ -57,7 +57,7 @@ static enum error_code check_brokers(const struct image *img, const struct alter
             return apply_refuse(
                 reason, ERR_INVALID_REPLICA_ASSIGNMENT,
                 "The manual partition assignment includes the broker %d more than once.", id);
-        if (image_find_broker(img, id) == NULL)
+        if (image_find_broker(img, id) == nullptr)
             return apply_refuse(
                 reason, ERR_INVALID_REPLICA_ASSIGNMENT,
                 "The manual partition assignment includes broker %d, but no such broker "
@@ -127,7 +127,7 @@ static bool removes_unseen(const struct image *img, const struct image_partition
         return false;
     struct ids kept = c->replicas_count < 0
                           ? ids_without(p->replicas, p->replicas_count, p->adding, p->adding_count)
-                          : ids_without(c->replicas, c->replicas_count, NULL, 0);
+                          : ids_without(c->replicas, c->replicas_count, nullptr, 0);
     struct ids sure = ids_without(p->isr, p->isr_count, p->unsure, p->unsure_count);
     bool at_once = c->replicas_count < 0 ||
                    ids_without(kept.items, kept.count, sure.items, sure.count).count == 0;
@@ -141,7 +141,7 @@ enum error_code metadata_check_alter_reassignment(const struct image *img,
 {
     const struct image_topic *topic = image_find_topic(img, c->topic);
     const struct image_partition *p = image_find_partition(topic, c->partition);
-    if (p == NULL)
+    if (p == nullptr)
         return apply_refuse(reason, ERR_UNKNOWN_TOPIC_OR_PARTITION,
                             "The partition %d of the topic does not exist.", c->partition);
     enum error_code err = c->replicas_count < 0 ? check_cancel(img, topic, c->partition, reason)
@@ -261,7 +261,7 @@ static void begin(struct apply *a, struct uuid topic_id, const struct alter_reas
     const struct image_partition *p = &topic->partitions[c->partition];
     struct ids adding = adding_of(a->m->img, p, c);
     struct ids removing = removing_of(a->m->img, p, c);
-    struct ids all = ids_without(c->replicas, c->replicas_count, NULL, 0);
+    struct ids all = ids_without(c->replicas, c->replicas_count, nullptr, 0);
     for (int i = 0; i < removing.count; i++)
         all.items[all.count++] = removing.items[i];
     replicas_set(a, topic_id, c->partition, &all, adding.count);

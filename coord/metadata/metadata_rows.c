@@ -9,7 +9,7 @@ static void texts_copy(struct apply *a, const struct row_kind *kind, void *row, 
         if (f->type < FIELD_TEXT)
             continue;
         struct slice *text = &ROW_VALUE(struct slice, row, f);
-        struct slice other = before != NULL ? ROW_VALUE(struct slice, before, f) : SLICE("");
+        struct slice other = before != nullptr ? ROW_VALUE(struct slice, before, f) : SLICE("");
         *text = slice_equal(*text, other) ? other : arena_copy(a->arena, *text);
     }
 }
@@ -22,7 +22,7 @@ static void edit(struct apply *a, enum table_id table, const void *rows, size_t 
     char *copies = memcpy(arena_need(a->arena, count * kind->size), rows, count * kind->size);
     for (size_t i = 0; i < count; i++) {
         char *row = copies + i * kind->size;
-        texts_copy(a, kind, row, i > 0 ? row - kind->size : NULL);
+        texts_copy(a, kind, row, i > 0 ? row - kind->size : nullptr);
         apply_changed(a, (struct change){.kind = CHANGE_ROW, .number = table, .row = row});
     }
     image_edit_rows(apply_image(a), table, copies, (int)count, removed);

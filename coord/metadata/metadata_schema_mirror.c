@@ -25,7 +25,7 @@ static void state_set(struct apply *a, struct slice name, enum schemas_state sta
 {
     const struct image_resource *mirror = image_find_mirror(a->m->img, name);
     bool leaps = schemas_are_copied(schemas_state_of(mirror)) && !schemas_are_copied(state);
-    struct image_config *configs = NULL;
+    struct image_config *configs = nullptr;
     int count = 0;
     FOR_EACH (it, mirror->configs, mirror->configs_count)
         if (!slice_equals_text(it->name, MIRROR_SCHEMAS))
@@ -46,8 +46,8 @@ enum error_code apply_follow_schemas(struct apply *a, const struct follow_schema
     enum schemas_state state = schemas_state_of(mirror), next = (enum schemas_state)c->to;
     if ((uint8_t)c->to >= SCHEMAS_STATES)
         return ERR_INVALID_REQUEST;
-    if (mirror == NULL || ((int8_t)state != c->from && state != next) ||
-        (schemas_are_held(next) && holder != NULL && holder != mirror))
+    if (mirror == nullptr || ((int8_t)state != c->from && state != next) ||
+        (schemas_are_held(next) && holder != nullptr && holder != mirror))
         return apply_refuse(a->reason, SCHEMAS_CHANGED, "The mirrors have changed meanwhile");
     if (c->highest_id > schemas_highest_id(a->m->img))
         floor_set(a, c->highest_id);
@@ -61,7 +61,7 @@ void apply_release_schemas(struct apply *a, struct slice mirror)
         return;
     FOR_EACH (topic, a->m->img->topics, a->m->img->topics_count) {
         const struct topic_mirror *m = (*topic)->mirror;
-        if (m != NULL && slice_equal(m->name, mirror) && m->state != MIRROR_PROMOTED &&
+        if (m != nullptr && slice_equal(m->name, mirror) && m->state != MIRROR_PROMOTED &&
             m->state != MIRROR_STOPPED)
             return;
     }

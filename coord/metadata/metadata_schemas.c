@@ -13,15 +13,15 @@ static bool is_unchanged(const struct image *img, const struct subject_seen *see
 static bool is_as_seen(const struct image *img, const struct subject_seen *seen)
 {
     const struct image_resource *holder = schemas_holder(img);
-    bool may = holder == NULL ? seen->holder.size == 0
-                              : slice_equal(holder->name, seen->holder) &&
-                                    schemas_are_copied(schemas_state_of(holder));
+    bool may = holder == nullptr ? seen->holder.size == 0
+                                 : slice_equal(holder->name, seen->holder) &&
+                                       schemas_are_copied(schemas_state_of(holder));
     return may && is_unchanged(img, seen);
 }
 
 static bool has_versions(const struct apply *a, struct slice subject)
 {
-    return schemas_versions(a->m->img, subject, NULL) != NULL;
+    return schemas_versions(a->m->img, subject, nullptr) != nullptr;
 }
 
 /* The index keeps a subject that comes back from repeating a revision. */
@@ -55,7 +55,8 @@ static bool references_hold(const struct image *img, const struct put_schema *c)
 {
     FOR_EACH (r, c->references, c->references_count) {
         const struct schema_version *v = schemas_version(img, r->subject, r->version);
-        if ((v != NULL ? v->id : -1) != r->id || (c->schema.id < 0 && (v == NULL || v->deleted)))
+        if ((v != nullptr ? v->id : -1) != r->id ||
+            (c->schema.id < 0 && (v == nullptr || v->deleted)))
             return false;
     }
     return true;
@@ -65,8 +66,8 @@ static int64_t id_choose(const struct image *img, const struct put_schema *c)
 {
     struct slice context = subject_context(c->subject.name);
     struct uuid key = c->schema.keys[SCHEMA_KEY_PRINTED];
-    const struct image_schema *s = NULL;
-    while ((s = schemas_with_key(img, SCHEMA_KEY_PRINTED, key, context, s)) != NULL)
+    const struct image_schema *s = nullptr;
+    while ((s = schemas_with_key(img, SCHEMA_KEY_PRINTED, key, context, s)) != nullptr)
         if (schemas_are_same(s, &c->schema))
             return s->id;
     int64_t last = schemas_subject(img, subject_prefix(c->subject.name)).last_id;
@@ -113,12 +114,12 @@ enum error_code apply_put_schema(struct apply *a, const struct put_schema *c)
     const struct schema_version *before = schemas_version(img, subject, c->version);
     struct schema_version v = {
         subject,     c->version, subject_context(subject),
-        (int32_t)id, c->deleted, before != NULL ? before->time_ms : c->time_ms};
+        (int32_t)id, c->deleted, before != nullptr ? before->time_ms : c->time_ms};
     const struct image_schema *holder = schemas_find(img, v.context, v.id);
-    if ((holder != NULL && !schemas_are_same(holder, &c->schema)) ||
-        (before != NULL && before->id != id))
+    if ((holder != nullptr && !schemas_are_same(holder, &c->schema)) ||
+        (before != nullptr && before->id != id))
         return SCHEMAS_CHANGED;
-    if (holder == NULL)
+    if (holder == nullptr)
         schema_add(a, c, v.id);
     version_put(a, &v);
     subject_changed(a, schemas_subject(a->m->img, subject));
@@ -134,9 +135,10 @@ static void version_remove(struct apply *a, const struct schema_version *v)
     apply_remove_rows(a, TABLE_schema_versions, v, 1);
     apply_remove_rows(a, TABLE_schema_uses, v, 1);
     const struct image_schema *s = schemas_find(a->m->img, v->context, v->id);
-    if (schemas_uses(a->m->img, s, SLICE_NULL, NULL) != NULL)
+    if (schemas_uses(a->m->img, s, SLICE_NULL, nullptr) != nullptr)
         return;
-    for (const struct schema_reference *r; (r = schemas_references(a->m->img, s, NULL)) != NULL;) {
+    for (const struct schema_reference *r;
+         (r = schemas_references(a->m->img, s, nullptr)) != nullptr;) {
         apply_remove_rows(a, TABLE_schema_referrers, r, 1);
         apply_remove_rows(a, TABLE_schema_references, r, 1);
     }
@@ -149,11 +151,11 @@ enum error_code apply_delete_schemas(struct apply *a, const struct delete_schema
 {
     struct slice subject = c->subject.name;
     if (!(subject_is_stray(subject) ? is_unchanged : is_as_seen)(a->m->img, &c->subject) ||
-        schemas_dependent(a->m->img, subject, c->version, c->permanent) != NULL)
+        schemas_dependent(a->m->img, subject, c->version, c->permanent) != nullptr)
         return SCHEMAS_CHANGED;
     const struct schema_version *found =
         schemas_latest(a->m->img, subject, c->version ?: INT32_MAX, true);
-    while (found != NULL && found->version >= c->version) {
+    while (found != nullptr && found->version >= c->version) {
         struct schema_version v = {subject,   found->version, subject_context(subject),
                                    found->id, true,           found->time_ms};
         if (c->permanent)
@@ -183,8 +185,8 @@ static void referrer_move(struct apply *a, struct schema_reference by,
     bool is_clear = subject_prefix(to->subject).size > 0 || slice_equal(s.context, to->context);
     row.given_subject =
         arena_printf(a->arena, "%s" SLICE_FMT, is_clear ? "" : ":.:", SLICE_ARG(to->subject));
-    for (const struct schema_reference *r = NULL;
-         (r = schemas_references(a->m->img, &s, r)) != NULL;) {
+    for (const struct schema_reference *r = nullptr;
+         (r = schemas_references(a->m->img, &s, r)) != nullptr;) {
         if (r->version != from->version || !slice_equal(r->subject, from->subject))
             continue;
         row.position = r->position;
@@ -199,7 +201,7 @@ enum error_code apply_drop_schema(struct apply *a, const struct drop_schema *c)
     const struct image *img = a->m->img;
     struct slice subject = c->subject.name;
     const struct schema_version *found = schemas_version(img, subject, c->version);
-    if (found == NULL || !is_as_seen(img, &c->subject))
+    if (found == nullptr || !is_as_seen(img, &c->subject))
         return SCHEMAS_CHANGED;
     struct schema_version v = {subject,   c->version, subject_context(subject),
                                found->id, true,       found->time_ms};
@@ -209,16 +211,18 @@ enum error_code apply_drop_schema(struct apply *a, const struct drop_schema *c)
                      SLICE_ARG(subject_plain(subject)));
     stray.version = v.id ?: INT32_MAX;
     const struct image_schema *s = schemas_find(img, v.context, v.id);
-    bool is_last = schemas_uses(img, s, SLICE_NULL, schemas_uses(img, s, SLICE_NULL, NULL)) == NULL;
-    if ((c->keeps_id && is_last) || schemas_referrers(img, &v, NULL) != NULL) {
+    bool is_last =
+        schemas_uses(img, s, SLICE_NULL, schemas_uses(img, s, SLICE_NULL, nullptr)) == nullptr;
+    if ((c->keeps_id && is_last) || schemas_referrers(img, &v, nullptr) != nullptr) {
         found = schemas_version(img, stray.subject, stray.version);
-        if (found != NULL && found->id != v.id)
+        if (found != nullptr && found->id != v.id)
             return apply_refuse(a->reason, ERR_INVALID_REQUEST,
                                 "Delete the subject " SLICE_FMT " first", SLICE_ARG(stray.subject));
         version_put(a, &stray);
         subject_changed(a, schemas_subject(a->m->img, stray.subject));
     }
-    for (const struct schema_reference *r; (r = schemas_referrers(a->m->img, &v, NULL)) != NULL;)
+    for (const struct schema_reference *r;
+         (r = schemas_referrers(a->m->img, &v, nullptr)) != nullptr;)
         referrer_move(a, *r, &v, &stray);
     version_remove(a, &v);
     subject_changed(a, schemas_subject(a->m->img, subject));

@@ -54,8 +54,8 @@ enum error_code apply_put_shares(struct apply *a, const struct put_shares *c)
     size_t added = 0;
     FOR_EACH (s, c->shares, c->shares_count) {
         const struct image_topic *topic = image_find_topic_by_id(a->m->img, s->topic_id);
-        bool exists = image_find_share(a->m->img, c->group, s->topic_id, s->partition) != NULL;
-        if (topic == NULL || image_find_partition(topic, s->partition) == NULL ||
+        bool exists = image_find_share(a->m->img, c->group, s->topic_id, s->partition) != nullptr;
+        if (topic == nullptr || image_find_partition(topic, s->partition) == nullptr ||
             (exists && !c->reset))
             continue;
         added += !exists;
@@ -78,7 +78,7 @@ enum error_code apply_put_shares(struct apply *a, const struct put_shares *c)
 static int32_t state_partition_near(const struct image *img, int32_t leader, int32_t otherwise)
 {
     const struct image_topic *states = image_find_topic(img, QUEUES_TOPIC);
-    for (int32_t i = 0; states != NULL && i < states->partitions_count; i++)
+    for (int32_t i = 0; states != nullptr && i < states->partitions_count; i++)
         if (states->partitions[i].replicas[0] == leader)
             return i;
     return otherwise;
@@ -119,7 +119,7 @@ enum error_code apply_note_share_starts(struct apply *a, const struct note_share
             image_find_share(a->m->img, s->group, s->topic_id, s->partition);
         const struct image_topic *topic = image_find_topic_by_id(a->m->img, s->topic_id);
         const struct image_partition *p = image_find_partition(topic, s->partition);
-        if (row == NULL || row->epoch != s->state_epoch || p == NULL ||
+        if (row == nullptr || row->epoch != s->state_epoch || p == nullptr ||
             p->leader_epoch != s->leader_epoch || s->start_offset < 0)
             continue;
         vec_push(&rows.list, *row);
@@ -143,7 +143,7 @@ enum error_code apply_delete_shares(struct apply *a, const struct delete_shares 
     FOR_EACH (id, c->topic_ids, c->topic_ids_count)
         map_put(&named, MAP_KEY(*id), id);
     FOR_EACH (row, own, count)
-        if (map_find(&named, MAP_KEY(row->topic_id)) != NULL)
+        if (map_find(&named, MAP_KEY(row->topic_id)) != nullptr)
             vec_push(&rows.list, *row);
     map_deinit(&named);
     apply_remove_rows(a, TABLE_share_partitions, rows.list.items, rows.list.count);

@@ -11,7 +11,7 @@ static struct image_tier head_of(const struct image_partition *p)
 {
     struct image_tier head = {.last_epoch = -1};
     const struct image_tier *now = p->tier;
-    if (now == NULL)
+    if (now == nullptr)
         return head;
     return (struct image_tier){.version = now->version,
                                .life = now->life,
@@ -55,11 +55,11 @@ enum error_code apply_tier_commit(struct apply *a, const struct tier_commit *c)
 {
     const struct image_topic *topic = image_find_topic_by_id(a->m->img, c->topic_id);
     const struct image_partition *p = image_find_partition(topic, c->partition);
-    if (p == NULL)
+    if (p == nullptr)
         return ERR_UNKNOWN_TOPIC_ID;
     if (c->leader_epoch != p->leader_epoch && !MUTANT(MUTANT_TIER_COMMIT_OF_ANY_EPOCH))
         return ERR_FENCED_LEADER_EPOCH;
-    bool leaves = level_of(a->m->img) >= LEVEL_TIER_HOLDS && p->tier != NULL &&
+    bool leaves = level_of(a->m->img) >= LEVEL_TIER_HOLDS && p->tier != nullptr &&
                   (image_tier_has_records(p->tier) || c->version == TIER_RAISE_START);
     if (!image_topic_is_tiered(a->m->img, topic) && !leaves)
         return ERR_INVALID_CONFIG;

@@ -49,7 +49,7 @@ static enum error_code check_replicas(const struct image *img, const struct comm
     bool active = false;
     for (int32_t i = 0; i < as->broker_ids_count; i++) {
         int32_t id = as->broker_ids[i];
-        if (image_find_broker(img, id) == NULL)
+        if (image_find_broker(img, id) == nullptr)
             return apply_refuse(reason, ERR_INVALID_REPLICA_ASSIGNMENT,
                                 "The assignment names broker %d, which is not registered", id);
         if (ids_contain(as->broker_ids, i, id))
@@ -74,7 +74,7 @@ static const struct command_assignment *assignment_of(const struct create_topic 
         if (assignment->partition_index == index)
             return assignment;
     }
-    return NULL;
+    return nullptr;
 }
 
 static enum error_code check_manual(const struct image *img, const struct create_topic *c,
@@ -92,7 +92,7 @@ static enum error_code check_manual(const struct image *img, const struct create
     int32_t expected = c->assignments[0].broker_ids_count;
     for (int32_t i = 0; i < c->assignments_count; i++) {
         const struct command_assignment *assignment = assignment_of(c, i);
-        if (assignment == NULL)
+        if (assignment == nullptr)
             return apply_refuse(reason, ERR_INVALID_REPLICA_ASSIGNMENT,
                                 "Partitions have to be numbered from 0 without gaps, %d is missing",
                                 i);
@@ -146,11 +146,11 @@ static enum error_code check_create(const struct image *img, const struct create
     enum error_code err = topic_name_check(c->name, reason);
     if (err != ERR_NONE)
         return err;
-    if (image_find_topic(img, c->name) != NULL)
+    if (image_find_topic(img, c->name) != nullptr)
         return apply_refuse(reason, ERR_TOPIC_ALREADY_EXISTS, "Topic '%.*s' already exists.",
                             (int)MIN(c->name.size, 150), (const char *)c->name.data);
     const struct image_topic *other = topic_name_find_colliding(img, c->name);
-    if (other != NULL)
+    if (other != nullptr)
         return apply_refuse(reason, ERR_INVALID_TOPIC_EXCEPTION,
                             "Topic name collides with existing topic: %.*s",
                             (int)MIN(other->name.size, 150), (const char *)other->name.data);
@@ -202,7 +202,7 @@ static void partitions_started(struct apply *a, struct uuid id)
 static void missed_racks_note(struct apply *a, const int32_t *rows, int32_t count, int factor)
 {
     struct placement_missed missed = {0};
-    if (rows != NULL && level_of(a->m->img) >= LEVEL_MISSED_RACKS)
+    if (rows != nullptr && level_of(a->m->img) >= LEVEL_MISSED_RACKS)
         placement_missed_add(&missed, a->m->img, rows, count, factor);
     FOR_EACH (id, missed.node_ids.items, missed.node_ids.count)
         broker_config_put(a, *id, BROKER_SETTLED, SLICE("false"));
@@ -218,17 +218,17 @@ enum error_code apply_create_topic(struct apply *a, const struct create_topic *c
         return apply_refuse(a->reason, ERR_INVALID_REQUEST, "The topic id is zero or taken");
     int32_t count = wanted_partitions(a->m->img, c);
     int factor = wanted_replicas(a->m->img, c);
-    int32_t *rows = NULL;
+    int32_t *rows = nullptr;
     if (c->assignments_count <= 0)
         err = placement_choose(a->m->img, &a->m->placed, count, factor, a->arena, &rows);
     if (err != ERR_NONE)
         return err;
     struct image_topic *topic = image_topic_new(c->name, c->topic_id, count);
     for (int32_t i = 0; i < count; i++) {
-        const struct command_assignment *as = rows == NULL ? assignment_of(c, i) : NULL;
+        const struct command_assignment *as = rows == nullptr ? assignment_of(c, i) : nullptr;
         partition_start(a->m->img, &topic->partitions[i],
-                        as != NULL ? as->broker_ids : rows + (size_t)i * (size_t)factor,
-                        as != NULL ? as->broker_ids_count : factor);
+                        as != nullptr ? as->broker_ids : rows + (size_t)i * (size_t)factor,
+                        as != nullptr ? as->broker_ids_count : factor);
     }
     FOR_EACH (config, c->configs, c->configs_count)
         configs_put(&topic->configs, &topic->configs_count, config->name, config->value);
@@ -261,7 +261,7 @@ static void delete_topic_offsets(struct apply *a, struct uuid id, struct slice n
 enum error_code metadata_check_delete_topic(const struct image *img,
                                             const struct image_topic *topic, char reason[200])
 {
-    if (topic_config_number(img, topic, TOPIC_DELETE_ENABLE, NULL) != 0)
+    if (topic_config_number(img, topic, TOPIC_DELETE_ENABLE, nullptr) != 0)
         return ERR_NONE;
     return apply_refuse(reason, ERR_TOPIC_DELETION_DISABLED,
                         "The topic has " TOPIC_DELETE_ENABLE "=false. Remove that setting first");
@@ -275,7 +275,7 @@ enum error_code apply_delete_topic(struct apply *a, const struct delete_topic *c
 enum error_code apply_delete_and_keep(struct apply *a, const struct delete_and_keep *c)
 {
     const struct image_topic *topic = image_find_topic_by_id(a->m->img, c->topic_id);
-    if (topic == NULL)
+    if (topic == nullptr)
         return apply_refuse(a->reason, ERR_UNKNOWN_TOPIC_ID, "No topic has this id");
     if (level_of(a->m->img) >= LEVEL_UNDELETE &&
         metadata_check_delete_topic(a->m->img, topic, a->reason) != ERR_NONE)
@@ -307,7 +307,7 @@ static enum error_code check_more(const struct image *img, const struct create_p
                                   char reason[REASON_SIZE])
 {
     const struct image_topic *topic = image_find_topic(img, c->topic);
-    if (topic == NULL)
+    if (topic == nullptr)
         return apply_refuse(reason, ERR_UNKNOWN_TOPIC_OR_PARTITION, "No such topic");
     if (c->count <= topic->partitions_count)
         return apply_refuse(
@@ -361,7 +361,7 @@ enum error_code partitions_add(struct apply *a, const struct create_partitions *
     const struct image_topic *old = image_find_topic(a->m->img, c->topic);
     int32_t first = old->partitions_count;
     int factor = metadata_new_partition_factor(a->m->img, old);
-    int32_t *rows = NULL;
+    int32_t *rows = nullptr;
     if (c->assignments_count < 0)
         err = placement_choose(a->m->img, &a->m->placed, c->count - first, factor, a->arena, &rows);
     if (err != ERR_NONE)
@@ -370,9 +370,9 @@ enum error_code partitions_add(struct apply *a, const struct create_partitions *
     image_topic_grow(topic, c->count);
     for (int32_t i = 0; i < c->count - first; i++)
         partition_start(a->m->img, &topic->partitions[first + i],
-                        rows == NULL ? c->assignments[i].broker_ids
-                                     : rows + (size_t)i * (size_t)factor,
-                        rows == NULL ? c->assignments[i].broker_ids_count : factor);
+                        rows == nullptr ? c->assignments[i].broker_ids
+                                        : rows + (size_t)i * (size_t)factor,
+                        rows == nullptr ? c->assignments[i].broker_ids_count : factor);
     placement_count(&a->m->placed, topic->partitions + first, c->count - first, 1);
     struct uuid id = topic->id;
     partitions_started(a, id);

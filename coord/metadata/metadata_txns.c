@@ -83,7 +83,7 @@ static enum error_code check_coordinator(struct apply *a, struct slice id, int64
  * one are written. Until then the producer has to wait, like one that has its next epoch. */
 static bool is_early(const struct apply *a, const struct txn *t, int64_t producer_id)
 {
-    return t != NULL && producer_id >= 0 && producer_id == t->next_producer_id &&
+    return t != nullptr && producer_id >= 0 && producer_id == t->next_producer_id &&
            level_of(a->m->img) >= LEVEL_NEXT_ID_WAITS;
 }
 
@@ -105,7 +105,7 @@ enum error_code apply_init_txn_producer(struct apply *a, const struct init_txn_p
         return err;
     if (is_early(a, t, c->producer_id))
         return ERR_CONCURRENT_TRANSACTIONS;
-    bool fresh = t == NULL;
+    bool fresh = t == nullptr;
     if (fresh)
         t = txn_new(c->transactional_id);
     struct txn_init in = {.timeout_ms = c->timeout_ms,
@@ -131,7 +131,7 @@ static enum error_code find_for(struct apply *a, const struct command_txn_produc
                                 struct txn **t)
 {
     *t = find(a, producer->transactional_id);
-    if (*t == NULL)
+    if (*t == nullptr)
         return ERR_INVALID_PRODUCER_ID_MAPPING;
     if (is_early(a, *t, producer->producer_id))
         return ERR_CONCURRENT_TRANSACTIONS;
@@ -182,11 +182,11 @@ enum error_code apply_add_to_txn(struct apply *a, const struct add_to_txn *c)
     }
     FOR_EACH (p, c->partitions, c->partitions_count) {
         const struct image_topic *topic = image_find_topic_by_id(a->m->img, p->topic_id);
-        if (topic == NULL || image_find_partition(topic, p->partition) == NULL)
+        if (topic == nullptr || image_find_partition(topic, p->partition) == nullptr)
             return ERR_UNKNOWN_TOPIC_OR_PARTITION;
         if (topic_kind_of(topic) == TOPIC_MIRRORED && level_of(a->m->img) < LEVEL_COPIES_IN_TXNS)
             return ERR_POLICY_VIOLATION;
-        err = topic_allows(topic_kind_of(topic), TOPIC_ADD_TO_TXN, NULL);
+        err = topic_allows(topic_kind_of(topic), TOPIC_ADD_TO_TXN, nullptr);
         if (err != ERR_NONE && !(is_sealed(a, topic->id) && may_add_sealed(a, t)))
             return err;
     }
@@ -253,7 +253,7 @@ enum error_code apply_end_txn(struct apply *a, const struct end_txn *c)
     if (err != ERR_NONE)
         return err;
     struct txn *t = find(a, c->producer.transactional_id);
-    if (t == NULL)
+    if (t == nullptr)
         return ERR_INVALID_PRODUCER_ID_MAPPING;
     if (is_early(a, t, c->producer.producer_id))
         return ERR_CONCURRENT_TRANSACTIONS;
@@ -270,7 +270,7 @@ enum error_code apply_end_txn(struct apply *a, const struct end_txn *c)
 enum error_code apply_time_out_txn(struct apply *a, const struct time_out_txn *c)
 {
     struct txn *t = find(a, c->transactional_id);
-    if (t == NULL)
+    if (t == nullptr)
         return ERR_INVALID_PRODUCER_ID_MAPPING;
     struct txn_answer out = {0};
     int64_t producer_id = t->producer_id, ids_before = a->m->next_producer_id;
@@ -286,7 +286,7 @@ enum error_code apply_complete_txn(struct apply *a, const struct complete_txn *c
     if (err != ERR_NONE)
         return err;
     struct txn *t = find(a, c->producer.transactional_id);
-    if (t == NULL)
+    if (t == nullptr)
         return ERR_INVALID_PRODUCER_ID_MAPPING;
     if (c->start_ms != 0 && c->start_ms != t->start_ms)
         return ERR_INVALID_TXN_STATE;
@@ -300,7 +300,7 @@ enum error_code apply_complete_txn(struct apply *a, const struct complete_txn *c
 enum error_code apply_forget_txn(struct apply *a, const struct forget_txn *c)
 {
     struct txn *t = find(a, c->transactional_id);
-    if (t == NULL)
+    if (t == nullptr)
         return ERR_INVALID_PRODUCER_ID_MAPPING;
     if (t->state == TXN_ONGOING || txn_is_ending(t->state) || t->updated_ms != c->updated_ms)
         return ERR_INVALID_TXN_STATE;
@@ -320,14 +320,14 @@ static bool import_one(struct apply *a, const struct import_txns *c,
     if (p->transactional_id.size == 0 || p->producer_id < 0 || p->epoch < 0 ||
         p->epoch == INT16_MAX || in->timeout_ms <= 0)
         return false;
-    if (old != NULL &&
+    if (old != nullptr &&
         (old->state == TXN_ONGOING || txn_is_ending(old->state) ||
          old->previous_producer_id == p->producer_id ||
          (old->producer_id == p->producer_id ? old->epoch >= p->epoch : !c->replaces)))
         return false;
     struct txn *t = txn_new(p->transactional_id);
-    bool shared = map_put(used, MAP_KEY(p->producer_id), used) != NULL &&
-                  (old == NULL || old->producer_id != p->producer_id);
+    bool shared = map_put(used, MAP_KEY(p->producer_id), used) != nullptr &&
+                  (old == nullptr || old->producer_id != p->producer_id);
     t->producer_id = shared ? a->m->next_producer_id++ : p->producer_id;
     t->epoch = shared ? 0 : p->epoch;
     t->timeout_ms = in->timeout_ms;
@@ -403,5 +403,5 @@ void metadata_txns_digest(const struct metadata *m, struct wire_writer *w)
 bool metadata_txn_is_ending(const struct metadata *m, struct slice id)
 {
     const struct txn *t = map_find(&m->txns, id);
-    return t != NULL && txn_is_ending(t->state);
+    return t != nullptr && txn_is_ending(t->state);
 }

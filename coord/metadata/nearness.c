@@ -35,7 +35,7 @@ static bool is_much_sooner(const struct voters_member *m, int32_t leader_us)
 static const struct voters_member *choose(const struct voters_member *members, int count,
                                           uint64_t watched)
 {
-    const struct voters_member *best = NULL;
+    const struct voters_member *best = nullptr;
     int32_t leader_us = 0;
     FOR_EACH (m, members, count)
         if (m->leader)
@@ -45,7 +45,7 @@ static const struct voters_member *choose(const struct voters_member *members, i
             continue;
         if (m->raft_id == watched)
             return m;
-        if (best == NULL || m->majority_us < best->majority_us)
+        if (best == nullptr || m->majority_us < best->majority_us)
             best = m;
     }
     return best;
@@ -56,12 +56,12 @@ const struct voters_member *nearness_look(struct nearness *n, const struct voter
 {
     uint64_t watched = now_ms - n->looked_ms <= GAP_MS ? n->watched : 0;
     const struct voters_member *m = choose(members, count, watched);
-    n->watched = m != NULL ? m->raft_id : 0;
+    n->watched = m != nullptr ? m->raft_id : 0;
     n->looked_ms = now_ms;
-    if (m == NULL || m->raft_id != watched)
+    if (m == nullptr || m->raft_id != watched)
         n->since_ms = now_ms;
     if (now_ms - n->since_ms < NEARNESS_WATCH_MS || now_ms < n->rests_until_ms)
-        return NULL;
+        return nullptr;
     n->rests_until_ms = now_ms + NEARNESS_REST_MS;
     return m;
 }

@@ -41,7 +41,7 @@ const struct set_partition *partition_set_find(const struct partition_set *set, 
 {
     struct set_partition key = {topic, index, 0};
     if (set->count == 0)
-        return NULL;
+        return nullptr;
     return bsearch(&key, set->items, set->count, sizeof(key), compare_items);
 }
 

@@ -66,7 +66,7 @@ static struct candidate *candidate_find(struct placement *pl, int32_t node_id)
         if (c->node_id == node_id)
             return c;
     }
-    return NULL;
+    return nullptr;
 }
 
 static struct placement_load *load_get(struct placement_counts *counts, int32_t node_id)
@@ -109,7 +109,7 @@ static void placement_init(struct placement *pl, const struct image *img,
     }
     FOR_EACH (load, counts->loads.items, counts->loads.count) {
         struct candidate *c = candidate_find(pl, load->node_id);
-        if (c == NULL)
+        if (c == nullptr)
             continue;
         c->leaders = load->leaders;
         c->replicas = load->replicas;
@@ -125,11 +125,11 @@ static int distance(const struct placement *pl, const struct candidate *c, int64
 
 static struct candidate *choose_leader(struct placement *pl)
 {
-    struct candidate *best = NULL;
+    struct candidate *best = nullptr;
     FOR_EACH (c, pl->candidates, pl->count) {
         if (!c->active)
             continue;
-        int64_t difference = best == NULL ? -1 : c->demotion - best->demotion;
+        int64_t difference = best == nullptr ? -1 : c->demotion - best->demotion;
         if (difference == 0)
             difference = c->leaders - best->leaders;
         if (difference == 0)
@@ -170,9 +170,9 @@ static struct candidate *choose_follower(struct placement *pl, const struct cand
 {
     /* Each time a broker is leader again, its followers begin one position further. */
     int64_t start = (leader - pl->candidates) + 1 + pl->placed / pl->count;
-    struct candidate *best = NULL;
+    struct candidate *best = nullptr;
     FOR_EACH (c, pl->candidates, pl->count) {
-        if (!c->chosen && (best == NULL || better_follower(pl, c, best, start)))
+        if (!c->chosen && (best == nullptr || better_follower(pl, c, best, start)))
             best = c;
     }
     return best;
@@ -199,7 +199,7 @@ enum error_code placement_choose(const struct image *img, const struct placement
                                  int32_t partitions_count, int replication_factor,
                                  struct arena *arena, int32_t **replicas)
 {
-    *replicas = NULL;
+    *replicas = nullptr;
     struct placement pl;
     placement_init(&pl, img, counts, arena);
     if (replication_factor < 1 || replication_factor > pl.count || pl.active_count == 0)

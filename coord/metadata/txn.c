@@ -68,7 +68,7 @@ static void members_clear(struct txn *t)
 
 void txn_free(struct txn *t)
 {
-    if (t == NULL)
+    if (t == nullptr)
         return;
     members_clear(t);
     vec_deinit(&t->groups);
@@ -126,8 +126,8 @@ int txn_decode(struct slice id, struct slice bytes, struct txn **out)
 {
     struct wire_reader r;
     struct txn *t = txn_new(id);
-    *out = NULL;
-    wire_reader_init(&r, bytes, NULL);
+    *out = nullptr;
+    wire_reader_init(&r, bytes, nullptr);
     int8_t format = wire_get_i8(&r);
     int8_t state = wire_get_i8(&r);
     t->version = wire_get_i8(&r);

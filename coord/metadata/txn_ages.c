@@ -36,7 +36,7 @@ void txn_ages_round(struct txn_ages *ages)
 int64_t txn_ages_of(struct txn_ages *ages, struct slice id, int64_t start_ms, int64_t now_ms)
 {
     struct seen_txn *t = map_find(&ages->seen, id);
-    if (t == NULL) {
+    if (t == nullptr) {
         t = mem_zalloc(sizeof(*t));
         *t = (struct seen_txn){start_ms, now_ms, 0};
         map_put(&ages->seen, id, t);

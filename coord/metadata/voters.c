@@ -26,7 +26,7 @@ const char *voters_doubt(const struct image *img, const struct trouble_list *tro
         return "is demoted";
     if (trouble_list_has(troubles, node_id, TROUBLE_METADATA_LOG))
         return "cannot store the metadata log";
-    return NULL;
+    return nullptr;
 }
 
 static bool rack_votes(const struct voters_member *members, int count, struct slice rack)
@@ -44,14 +44,15 @@ static bool rack_votes(const struct voters_member *members, int count, struct sl
  * demoted one comes last. */
 const struct voters_member *voters_candidate(const struct voters_member *members, int count)
 {
-    const struct voters_member *best = NULL;
+    const struct voters_member *best = nullptr;
     int best_rank = 0;
     FOR_EACH (m, members, count) {
         if (m->voter || m->leaving || m->stuck || !voters_is_alive(m))
             continue;
         int rank =
             8 * m->sick + 4 * rack_votes(members, count, m->rack) + 2 * !m->named + m->broker;
-        if (best == NULL || rank < best_rank || (rank == best_rank && m->node_id < best->node_id)) {
+        if (best == nullptr || rank < best_rank ||
+            (rank == best_rank && m->node_id < best->node_id)) {
             best = m;
             best_rank = rank;
         }
@@ -74,7 +75,7 @@ static bool majority_works_without(const struct voters_member *members, int coun
  * unless that is the leader. */
 static const struct voters_member *dispensable(const struct voters_member *members, int count)
 {
-    const struct voters_member *worst = NULL;
+    const struct voters_member *worst = nullptr;
     int worst_rank = -1;
     FOR_EACH (m, members, count) {
         if (!m->voter)
@@ -95,13 +96,13 @@ static struct voters_change demote(const struct voters_member *members, int coun
     if (!m->leader)
         return (struct voters_change){VOTERS_DEMOTE, m, reason};
     /* The successor needs the whole log, and no entry is accepted until it has that. */
-    const struct voters_member *best = NULL;
+    const struct voters_member *best = nullptr;
     FOR_EACH (other, members, count)
         if (other != m && voters_may_lead(other, m->leaving) &&
-            (best == NULL || other->stored_index > best->stored_index))
+            (best == nullptr || other->stored_index > best->stored_index))
             best = other;
-    return best != NULL ? (struct voters_change){VOTERS_HAND_OVER, best, reason}
-                        : (struct voters_change){0};
+    return best != nullptr ? (struct voters_change){VOTERS_HAND_OVER, best, reason}
+                           : (struct voters_change){0};
 }
 
 /* Whether a majority has answered at least `ms` later than this voter. A leader that hears nobody
@@ -120,7 +121,7 @@ struct voters_change voters_next(const struct voters_member *members, int count,
                                  int64_t replace_ms)
 {
     const struct voters_member *candidate = voters_candidate(members, count);
-    const struct voters_member *silent = NULL, *leaving = NULL, *gone = NULL;
+    const struct voters_member *silent = nullptr, *leaving = nullptr, *gone = nullptr;
     int voters = 0;
     FOR_EACH (m, members, count) {
         struct voters_change hand_over = m->leader && m->sick
@@ -137,16 +138,16 @@ struct voters_change voters_next(const struct voters_member *members, int count,
         if (!m->voter && m->gone && !voters_is_alive(m) && m->silent_ms >= GONE_MS)
             gone = m;
     }
-    if (silent != NULL && (candidate != NULL || voters > wanted))
+    if (silent != nullptr && (candidate != nullptr || voters > wanted))
         return (struct voters_change){VOTERS_DEMOTE, silent, "silent for too long"};
-    if (voters < wanted && candidate != NULL)
+    if (voters < wanted && candidate != nullptr)
         return (struct voters_change){VOTERS_PROMOTE, candidate, "too few voters"};
-    if (leaving != NULL && voters == wanted && candidate != NULL)
+    if (leaving != nullptr && voters == wanted && candidate != nullptr)
         return (struct voters_change){VOTERS_PROMOTE, candidate, "replaces a drained voter"};
-    const struct voters_member *worst = voters > wanted ? dispensable(members, count) : NULL;
-    if (worst != NULL)
+    const struct voters_member *worst = voters > wanted ? dispensable(members, count) : nullptr;
+    if (worst != nullptr)
         return demote(members, count, worst, worst->leaving ? "drained" : "too many voters");
-    if (gone != NULL)
+    if (gone != nullptr)
         return (struct voters_change){VOTERS_FORGET, gone, "drained and stopped"};
     return (struct voters_change){0};
 }
@@ -166,7 +167,7 @@ int voters_grown(const struct voters_member *members, int count, int wanted)
 
 int voters_wanted(const struct image *img)
 {
-    struct slice text = img != NULL ? image_cluster_config(img, VOTERS_COUNT) : SLICE_NULL;
+    struct slice text = img != nullptr ? image_cluster_config(img, VOTERS_COUNT) : SLICE_NULL;
     return text.size == 1 && text.data[0] > '0' && text.data[0] <= '0' + VOTERS_COUNT_MAX
                ? text.data[0] - '0'
                : 0;

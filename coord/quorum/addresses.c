@@ -15,7 +15,7 @@
 void addresses_collect(struct addresses *out, const struct addrinfo *found)
 {
     *out = (struct addresses){0};
-    for (const struct addrinfo *ai = found; ai != NULL && out->count < ADDRESSES_MAX;
+    for (const struct addrinfo *ai = found; ai != nullptr && out->count < ADDRESSES_MAX;
          ai = ai->ai_next) {
         if (ai->ai_addrlen > sizeof(out->items[0]))
             continue;
@@ -126,12 +126,12 @@ static int32_t bound_port(int fd)
 /* Each address is there once, though a hosts file may list it twice. */
 static struct addresses look_up(const char *host, int32_t port)
 {
-    struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_PASSIVE}, *found = NULL;
+    struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_PASSIVE}, *found = nullptr;
     struct addresses all = {0};
     if (getaddrinfo(host, "0", &hints, &found) != 0)
         return all;
     /* Addresses of other machines are left out first, so that they do not use up the list. */
-    for (const struct addrinfo *ai = found; ai != NULL; ai = ai->ai_next) {
+    for (const struct addrinfo *ai = found; ai != nullptr; ai = ai->ai_next) {
         struct addresses one = {.count = 1, .sizes = {ai->ai_addrlen}};
         memcpy(&one.items[0], ai->ai_addr, ai->ai_addrlen);
         /* Who writes localhost relies on it that no other machine reaches the port. */
@@ -155,7 +155,7 @@ int addresses_listen(const char *host, int32_t port, int backlog, struct listeni
         in_port_t bytes = htons((uint16_t)out->port);
         memcpy((char *)&all.items[i] + PORT_POSITION, &bytes, sizeof(bytes));
         const struct sockaddr *address = (const struct sockaddr *)&all.items[i];
-        (void)getnameinfo(address, all.sizes[i], ip, sizeof(ip), NULL, 0, NI_NUMERICHOST);
+        (void)getnameinfo(address, all.sizes[i], ip, sizeof(ip), nullptr, 0, NI_NUMERICHOST);
         int err = listen_at(address, all.sizes[i], backlog, &out->fds[out->count]);
         if (err != 0 && i == 0)
             return err;
@@ -204,16 +204,16 @@ static bool never_leaves(const struct sockaddr *a)
  * net.ipv4.ip_nonlocal_bind every address can. */
 static bool all_here(const struct addrinfo *found)
 {
-    struct ifaddrs *own = NULL;
+    struct ifaddrs *own = nullptr;
     bool here = getifaddrs(&own) == 0;
-    for (const struct addrinfo *ai = found; ai != NULL && here; ai = ai->ai_next) {
+    for (const struct addrinfo *ai = found; ai != nullptr && here; ai = ai->ai_next) {
         struct sockaddr_storage address = {0};
         memcpy(&address, ai->ai_addr, ai->ai_addrlen);
         addresses_unmap(&address);
         const struct sockaddr *a = (const struct sockaddr *)&address;
         here = never_leaves(a);
-        for (const struct ifaddrs *i = own; i != NULL && !here; i = i->ifa_next)
-            here = i->ifa_addr != NULL && same_host(i->ifa_addr, a);
+        for (const struct ifaddrs *i = own; i != nullptr && !here; i = i->ifa_next)
+            here = i->ifa_addr != nullptr && same_host(i->ifa_addr, a);
     }
     freeifaddrs(own);
     return here;
@@ -221,7 +221,7 @@ static bool all_here(const struct addrinfo *found)
 
 static bool leads_here(const char *host, int flags)
 {
-    struct addrinfo hints = {.ai_socktype = SOCK_DGRAM, .ai_flags = flags}, *found = NULL;
+    struct addrinfo hints = {.ai_socktype = SOCK_DGRAM, .ai_flags = flags}, *found = nullptr;
     if (getaddrinfo(host, "0", &hints, &found) != 0)
         return false;
     bool here = all_here(found);

@@ -29,7 +29,7 @@
 
 static struct io_event *substitute_of(aio_context_t context)
 {
-    return context & SUBSTITUTE ? (struct io_event *)(uintptr_t)(context - SUBSTITUTE) : NULL;
+    return context & SUBSTITUTE ? (struct io_event *)(uintptr_t)(context - SUBSTITUTE) : nullptr;
 }
 
 static void warn_once(int error)
@@ -55,7 +55,7 @@ int __wrap_io_setup(unsigned events_max, aio_context_t *context)
 
 int __wrap_io_destroy(aio_context_t context)
 {
-    if (substitute_of(context) == NULL)
+    if (substitute_of(context) == nullptr)
         return (int)syscall(SYS_io_destroy, context);
     free(substitute_of(context));
     return 0;
@@ -75,7 +75,7 @@ static int64_t write_and_sync(const struct iocb *request)
 int __wrap_io_submit(aio_context_t context, long count, struct iocb **requests)
 {
     struct io_event *event = substitute_of(context);
-    if (event == NULL)
+    if (event == nullptr)
         return (int)syscall(SYS_io_submit, context, count, requests);
     CHECK(count == 1);
     const struct iocb *request = requests[0];
@@ -93,7 +93,7 @@ int __wrap_io_submit(aio_context_t context, long count, struct iocb **requests)
 int __wrap_io_getevents(aio_context_t context, long count_min, long count_max,
                         struct io_event *events, struct timespec *timeout)
 {
-    if (substitute_of(context) == NULL)
+    if (substitute_of(context) == nullptr)
         return (int)syscall(SYS_io_getevents, context, count_min, count_max, events, timeout);
     events[0] = *substitute_of(context);
     return 1;

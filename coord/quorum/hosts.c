@@ -67,9 +67,9 @@ static void hosts_unref(struct hosts *h)
 
 void hosts_free(struct hosts *h)
 {
-    if (h == NULL)
+    if (h == nullptr)
         return;
-    hosts_report_to(h, NULL);
+    hosts_report_to(h, nullptr);
     hosts_unref(h);
 }
 
@@ -85,17 +85,17 @@ static struct name *name_find(const struct hosts *h, const char *host)
     FOR_EACH (n, h->names.items, h->names.count)
         if (strcmp((*n)->host, host) == 0)
             return *n;
-    return NULL;
+    return nullptr;
 }
 
 /* Forgets the name that was not asked for during the longest time. */
 static void forget_oldest(struct hosts *h)
 {
-    struct name **oldest = NULL;
+    struct name **oldest = nullptr;
     FOR_EACH (n, h->names.items, h->names.count)
-        if (!(*n)->looking && (oldest == NULL || (*n)->began_ms < (*oldest)->began_ms))
+        if (!(*n)->looking && (oldest == nullptr || (*n)->began_ms < (*oldest)->began_ms))
             oldest = n;
-    if (oldest == NULL)
+    if (oldest == nullptr)
         return;
     name_free(*oldest);
     *oldest = h->names.items[--h->names.count];
@@ -104,7 +104,7 @@ static void forget_oldest(struct hosts *h)
 static struct name *name_get(struct hosts *h, const char *host)
 {
     struct name *n = name_find(h, host);
-    if (n != NULL)
+    if (n != nullptr)
         return n;
     if (h->names.count >= NAMES_MAX)
         forget_oldest(h);
@@ -119,9 +119,9 @@ static struct name *name_get(struct hosts *h, const char *host)
 /* Returns the result of getaddrinfo(). */
 static int ask_system(const char *host, int flags, struct addresses *out)
 {
-    struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = flags}, *list = NULL;
-    int rc = getaddrinfo(host, NULL, &hints, &list);
-    addresses_collect(out, rc == 0 ? list : NULL);
+    struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = flags}, *list = nullptr;
+    int rc = getaddrinfo(host, nullptr, &hints, &list);
+    addresses_collect(out, rc == 0 ? list : nullptr);
     if (rc == 0)
         freeaddrinfo(list);
     return rc;
@@ -143,7 +143,7 @@ bool hosts_find(struct hosts *h, const char *host, int32_t port, struct addresse
     out->count = 0;
     mutex_lock(&h->lock);
     const struct name *n = name_find(h, host);
-    if (n != NULL) {
+    if (n != nullptr) {
         addresses_add(out, &n->learned, port);
         addresses_add(out, &n->found, port);
         FOR_EACH (first, n->preferred.items, n->preferred.count)
@@ -168,7 +168,7 @@ void hosts_prefer(struct hosts *h, const char *host, const struct sockaddr_stora
 {
     mutex_lock(&h->lock);
     struct name *n = name_find(h, host);
-    if (n != NULL)
+    if (n != nullptr)
         prefer(n, address);
     mutex_unlock(&h->lock);
 }
@@ -176,12 +176,12 @@ void hosts_prefer(struct hosts *h, const char *host, const struct sockaddr_stora
 void hosts_learn(struct hosts *h, const char *host, const char *ip)
 {
     struct addresses learned = {0};
-    bool known = ip != NULL && hosts_numeric(ip, 0, &learned);
+    bool known = ip != nullptr && hosts_numeric(ip, 0, &learned);
     mutex_lock(&h->lock);
     struct name *n = name_find(h, host);
-    if (n != NULL)
+    if (n != nullptr)
         n->learned = learned;
-    if (n != NULL && known)
+    if (n != nullptr && known)
         vec_clear(&n->preferred);
     mutex_unlock(&h->lock);
 }
@@ -190,7 +190,7 @@ void hosts_learn(struct hosts *h, const char *host, const char *ip)
 
 static void trouble_tell(const struct name *n, const char *error)
 {
-    if (error == NULL)
+    if (error == nullptr)
         troubles_clear(n->hosts->troubles, TROUBLE_LOOKUP, -1, n->host);
     else if (n->of_node)
         troubles_note(n->hosts->troubles, TROUBLE_LOOKUP, -1, n->host, error);
@@ -204,9 +204,9 @@ static bool is_slow(const struct name *n)
 static void look_up_end(struct name *n, const char *error)
 {
     n->looking = false;
-    trouble_tell(n, error == NULL && is_slow(n) ? SLOW : error);
+    trouble_tell(n, error == nullptr && is_slow(n) ? SLOW : error);
     struct list *link;
-    while ((link = list_pop_front(&n->waits)) != NULL) {
+    while ((link = list_pop_front(&n->waits)) != nullptr) {
         struct hosts_wait *wait = CONTAINER_OF(link, struct hosts_wait, link);
         wait->error = error;
         wait->wake(wait->arg);
@@ -222,7 +222,7 @@ static void look_up_run(void *arg)
     mutex_lock(&h->lock);
     if (rc == 0)
         n->found = found;
-    look_up_end(n, rc == 0 ? NULL : gai_strerror(rc));
+    look_up_end(n, rc == 0 ? nullptr : gai_strerror(rc));
     mutex_unlock(&h->lock);
     hosts_unref(h);
 }
@@ -244,8 +244,8 @@ void hosts_look_up(struct hosts *h, const char *host, struct hosts_wait *wait)
 {
     mutex_lock(&h->lock);
     struct name *n = name_get(h, host);
-    n->of_node = (n->looking && n->of_node) || wait == NULL || !wait->foreign;
-    if (wait != NULL)
+    n->of_node = (n->looking && n->of_node) || wait == nullptr || !wait->foreign;
+    if (wait != nullptr)
         list_push_back(&n->waits, &wait->link);
     if (!n->looking)
         look_up_begin(n);

@@ -28,13 +28,13 @@ static struct member_place *place_of(const struct quorum *q, raft_id id)
         if (place->id == id)
             return place;
     }
-    return NULL;
+    return nullptr;
 }
 
 static struct member_place *place_get(struct quorum *q, raft_id id)
 {
     struct member_place *found = place_of(q, id);
-    if (found != NULL)
+    if (found != nullptr)
         return found;
     if (q->places.list.count >= PREFETCH_PLACES)
         vec_remove(&q->places.list, 0);
@@ -58,7 +58,7 @@ const char *places_in_file(const struct quorum *q, int32_t node_id)
     for (int i = 0; i < q->options.voters_count; i++)
         if (q->options.voters[i].node_id == node_id)
             return q->options.voters[i].address;
-    return NULL;
+    return nullptr;
 }
 
 static bool is_in_log(const struct quorum *q, const char *address)
@@ -88,7 +88,7 @@ static bool cluster_has_moved(const struct quorum *q)
 static const char *written(const struct quorum *q, raft_id id, const char *in_log)
 {
     const char *in_file = places_in_file(q, raft_id_node(id));
-    if (in_file != NULL)
+    if (in_file != nullptr)
         return in_file;
     return cluster_has_moved(q) ? "" : in_log;
 }
@@ -98,8 +98,8 @@ const char *places_find(const struct quorum *q, const struct raft_server *server
     const struct member_place *place = place_of(q, server->id);
     if (server->id == q->marker.raft_id)
         return q->address;
-    return place != NULL && place->named[0] != '\0' ? place->named
-                                                    : written(q, server->id, server->address);
+    return place != nullptr && place->named[0] != '\0' ? place->named
+                                                       : written(q, server->id, server->address);
 }
 
 void places_found(struct quorum *q, int32_t node_id, const char *address)
@@ -151,8 +151,8 @@ void places_greeted(void *arg, raft_id id, const struct transport_answer *answer
 {
     thread_assert(&QUORUM);
     struct member_place *place = place_get(arg, id);
-    place->trip_us = answer != NULL ? answer->trip_us : 0;
-    place->majority_us = answer != NULL ? answer->majority_us : 0;
+    place->trip_us = answer != nullptr ? answer->trip_us : 0;
+    place->majority_us = answer != nullptr ? answer->majority_us : 0;
 }
 
 static int32_t own_majority_us(const struct quorum *q)
@@ -161,7 +161,7 @@ static int32_t own_majority_us(const struct quorum *q)
     FOR_EACH (s, q->raft.configuration.servers, (int)q->raft.configuration.n) {
         const struct member_place *place = place_of(q, s->id);
         if (s->role == RAFT_VOTER && s->id != q->marker.raft_id)
-            vec_push(&trips_us, place != NULL ? place->trip_us : 0);
+            vec_push(&trips_us, place != nullptr ? place->trip_us : 0);
     }
     int32_t majority_us = nearness_majority_us(trips_us.items, (int)trips_us.count);
     vec_deinit(&trips_us);
@@ -173,7 +173,7 @@ int32_t places_majority_us(const struct quorum *q, raft_id id)
     if (id == q->marker.raft_id)
         return q->raft_running && q->votes ? own_majority_us(q) : 0;
     const struct member_place *place = place_of(q, id);
-    return place != NULL ? place->majority_us : 0;
+    return place != nullptr ? place->majority_us : 0;
 }
 
 void places_begin(struct quorum *q)

@@ -175,7 +175,7 @@ static void publish_status(struct quorum *q)
         return;
     struct quorum_status now = {.leader_id = -1, .formed = q->formed};
     raft_id id = 0;
-    const char *address = NULL;
+    const char *address = nullptr;
     raft_leader(&q->raft, &id, &address);
     now.leader = q->ready;
     now.leader_id = id ? raft_id_node(id) : -1;
@@ -197,7 +197,7 @@ static void publish_status(struct quorum *q)
     if (now.leader_id >= 0)
         raft_side_calm(q);
     submit_leader_changed(q);
-    if (q->options.callbacks.status_changed != NULL)
+    if (q->options.callbacks.status_changed != nullptr)
         q->options.callbacks.status_changed(q->options.callbacks.arg, &now);
 }
 
@@ -235,7 +235,7 @@ static void form_cluster(struct quorum *q)
                              .configs = q->configs,
                              .configs_count = q->options.configs_count,
                              .level = LEVEL_NOW};
-    if (q->first_users != NULL)
+    if (q->first_users != nullptr)
         encode_with_users(q, &c, &command);
     else
         command_encode_form_cluster(&command, &c);
@@ -394,14 +394,14 @@ static void stop_arrived(struct inbox_message *message)
 
 void quorum_free(struct quorum *q)
 {
-    if (q == NULL)
+    if (q == nullptr)
         return;
     submit_fail_all(q);
     log_deinit(q);
     transport_free(q->transport);
     metadata_free(q->metadata);
     database_close(q->database);
-    if (q->cell != NULL)
+    if (q->cell != nullptr)
         image_cell_free(q->cell);
     if (q->lock_fd >= 0)
         close(q->lock_fd);
@@ -436,10 +436,10 @@ void quorum_ask_stop(struct quorum *q, bool abrupt)
 
 static void stop(struct quorum *q, bool abrupt)
 {
-    if (q == NULL)
+    if (q == nullptr)
         return;
     quorum_ask_stop(q, abrupt);
-    pthread_join(q->thread, NULL);
+    pthread_join(q->thread, nullptr);
 }
 
 void quorum_stop(struct quorum *q)
@@ -480,7 +480,7 @@ static void handles_init(struct quorum *q)
 static void adopt_fd(void *arg, int fd)
 {
     struct quorum *q = arg;
-    if (q->options.callbacks.adopt != NULL && !q->stopping)
+    if (q->options.callbacks.adopt != nullptr && !q->stopping)
         q->options.callbacks.adopt(q->options.callbacks.arg, fd);
     else
         close(fd);
@@ -498,7 +498,7 @@ int quorum_loop_begin(struct quorum *q)
     struct transport_callbacks callbacks = {.arg = q,
                                             .adopt = adopt_fd,
                                             .encrypt =
-                                                q->options.callbacks.encrypt ? encrypt_fd : NULL,
+                                                q->options.callbacks.encrypt ? encrypt_fd : nullptr,
                                             .plaintext = q->options.plaintext,
                                             .introduce = join_introduce,
                                             .admit = join_admit,
@@ -547,7 +547,7 @@ static int records_check(struct quorum *q)
 {
     const char *records = q->options.records_cluster_id;
     char *own = q->marker.cluster_id;
-    if (records == NULL || records[0] == '\0' || strcmp(own, records) == 0)
+    if (records == nullptr || records[0] == '\0' || strcmp(own, records) == 0)
         return 0;
     if (own[0] == '\0') {
         snprintf(own, sizeof(q->marker.cluster_id), "%s", records);
@@ -574,7 +574,7 @@ static int marker_check(struct quorum *q)
                   q->dir, q->marker.node_id, q->options.node_id);
         return -EINVAL;
     }
-    if (wanted != NULL && q->marker.cluster_id[0] != '\0' &&
+    if (wanted != nullptr && q->marker.cluster_id[0] != '\0' &&
         strcmp(wanted, q->marker.cluster_id) != 0) {
         LOG_ERROR("the quorum folder belongs to another cluster",
                   "dir=%s cluster.id=%s right=%s way_out=\"use a folder of this cluster, or set "
@@ -604,7 +604,7 @@ static int folder_open(struct quorum *q)
     err = marker_check(q);
     if (err != 0)
         return err;
-    if (q->first_users != NULL && q->marker.cluster_id[0] != '\0')
+    if (q->first_users != nullptr && q->marker.cluster_id[0] != '\0')
         LOG_INFO("the cluster exists already, so its first users are not set up again",
                  "cluster=%s", q->marker.cluster_id);
     snprintf(path, sizeof(path), "%s/metadata.db", q->dir);
@@ -623,10 +623,10 @@ static void options_copy(struct quorum *q, const struct quorum_options *o)
     struct quorum_voter *voters = mem_zalloc(((size_t)o->voters_count + 1) * sizeof(*voters));
     for (int i = 0; i < o->voters_count; i++) {
         voters[i] = (struct quorum_voter){o->voters[i].node_id, mem_strdup(o->voters[i].address)};
-        if (o->address == NULL && o->voter && o->voters[i].node_id == o->node_id)
+        if (o->address == nullptr && o->voter && o->voters[i].node_id == o->node_id)
             q->address = mem_strdup(o->voters[i].address);
     }
-    if (q->address == NULL)
+    if (q->address == nullptr)
         q->address = mem_strdup(o->address ? o->address : o->bind_address);
     q->options.address = q->address;
     q->options.voters = voters;
@@ -658,7 +658,7 @@ static struct quorum *quorum_new(const struct quorum_options *options)
     q->lock_fd = -1;
     q->status.leader_id = -1;
     mutex_init(&q->lock);
-    CHECK(pthread_cond_init(&q->started_cond, NULL) == 0);
+    CHECK(pthread_cond_init(&q->started_cond, nullptr) == 0);
     q->dir = mem_strdup(options->dir);
     snprintf(path, sizeof(path), "%s/raft", options->dir);
     q->raft_dir = mem_strdup(path);
@@ -678,7 +678,7 @@ int quorum_open(const struct quorum_options *options, struct quorum **quorum)
 int quorum_start(const struct quorum_options *options, struct quorum **quorum)
 {
     struct quorum *q;
-    *quorum = NULL;
+    *quorum = nullptr;
     signal(SIGPIPE, SIG_IGN); /* libuv writes to sockets whose peer has closed them */
     int err = quorum_open(options, &q);
     if (err == 0) {
@@ -692,11 +692,11 @@ int quorum_start(const struct quorum_options *options, struct quorum **quorum)
         err = q->start_err;
         mutex_unlock(&q->lock);
         if (err != 0)
-            pthread_join(q->thread, NULL);
+            pthread_join(q->thread, nullptr);
     }
     if (err != 0) {
         quorum_free(q);
-        *quorum = NULL;
+        *quorum = nullptr;
     }
     return err;
 }

@@ -52,8 +52,8 @@ static bool is_right(const struct side *a, const struct side *b)
 {
     if (a->own_cluster != b->own_cluster)
         return a->own_cluster;
-    if ((a->leader != NULL) != (b->leader != NULL))
-        return a->leader != NULL;
+    if ((a->leader != nullptr) != (b->leader != nullptr))
+        return a->leader != nullptr;
     if (a->own_restore != b->own_restore)
         return a->own_restore;
     if (a->count != b->count)
@@ -71,13 +71,13 @@ void quorum_answers_judge(const struct quorum_answers *answers, const char *own_
         if (a->status != STATUS_FORMED)
             continue;
         struct side s = side_of(answers, a, own_cluster_id, own_restored);
-        if (best.first == NULL || is_right(&s, &best))
+        if (best.first == nullptr || is_right(&s, &best))
             best = s;
     }
-    if (best.first == NULL)
+    if (best.first == nullptr)
         return;
     out->restored = best.first->restored;
     snprintf(out->cluster_id, sizeof(out->cluster_id), "%s", best.first->cluster_id);
     snprintf(out->leader_address, sizeof(out->leader_address), "%s",
-             best.leader != NULL ? best.leader : "");
+             best.leader != nullptr ? best.leader : "");
 }

@@ -96,11 +96,11 @@ static uint64_t closed_end(const char *raft_dir, uint64_t max)
     uint64_t first, last, end = 0;
     DIR *folder = opendir(raft_dir);
     const struct dirent *entry;
-    while (folder != NULL && (entry = readdir(folder)) != NULL) {
+    while (folder != nullptr && (entry = readdir(folder)) != nullptr) {
         if (sscanf(entry->d_name, "%16" SCNu64 "-%16" SCNu64, &first, &last) == 2 && last <= max)
             end = MAX(end, last);
     }
-    if (folder != NULL)
+    if (folder != nullptr)
         closedir(folder);
     return end;
 }
@@ -124,7 +124,7 @@ static void note_write(uv_work_t *work)
     (void)segments_mend(n->q->raft_dir, 0, 0);
     n->end.closed = closed_end(n->q->raft_dir, n->end.index);
     FILE *file = fopen(temporary, "we");
-    if (file == NULL) {
+    if (file == nullptr) {
         n->err = -errno;
         return;
     }
@@ -175,9 +175,9 @@ static int promises_store(struct quorum_log *log, const char *path, bool sync)
 {
     const struct promises *p = &log->promises;
     char text[NOTE_BYTES] = "";
-    if (log->promises_file == NULL)
+    if (log->promises_file == nullptr)
         log->promises_file = fopen(path, "we");
-    if (log->promises_file == NULL)
+    if (log->promises_file == nullptr)
         return -errno;
     numbers_format((uint64_t[]){p->id, p->term, p->vote, p->index}, text);
     return overwrite(log->promises_file, text, sizeof(text), sync);
@@ -214,7 +214,7 @@ FILE *check_cuts_open(const char *dir)
     int err = fd < 0 ? -errno : 0;
     if (err == 0) {
         empty.notes = fdopen(fd, "r+");
-        CHECK(empty.notes != NULL);
+        CHECK(empty.notes != nullptr);
         err = check_cuts_write(&empty, true);
     }
     if (err == 0)
@@ -222,9 +222,9 @@ FILE *check_cuts_open(const char *dir)
     if (err == 0)
         return empty.notes;
     LOG_ERROR("cannot write beside the raft log", "path=%s error=\"%s\"", path, strerror(-err));
-    if (empty.notes != NULL)
+    if (empty.notes != nullptr)
         fclose(empty.notes);
-    return NULL;
+    return nullptr;
 }
 
 int check_cuts_write(const struct quorum_log *log, bool sync)
@@ -253,14 +253,15 @@ struct loaded {
 
 static void loaded_free(struct loaded *l)
 {
-    const void *batch = NULL; /* entries of one batch share its memory and lie next to each other */
+    const void *batch =
+        nullptr; /* entries of one batch share its memory and lie next to each other */
     for (size_t i = 0; i < l->entries_count; i++) {
         if (l->entries[i].batch != batch)
             raft_free(l->entries[i].batch);
         batch = l->entries[i].batch;
     }
     raft_free(l->entries);
-    if (l->snapshot == NULL)
+    if (l->snapshot == nullptr)
         return;
     for (unsigned i = 0; i < l->snapshot->n_bufs; i++)
         raft_free(l->snapshot->bufs[i].base);
@@ -284,13 +285,13 @@ static bool is_shifted(const struct quorum *q, const struct loaded *l)
     bool shifted = false;
     cuts_path(q->dir, path);
     FILE *file = fopen(path, "re");
-    while (file != NULL && fgets(line, sizeof(line), file) != NULL) {
+    while (file != nullptr && fgets(line, sizeof(line), file) != nullptr) {
         char *rest = line;
         raft_index last = strtoull(rest, &rest, 10);
         raft_term term = strtoull(rest, &rest, 10);
         shifted = shifted || (last < end && term != 0 && term_at(l, last) == term);
     }
-    if (file != NULL)
+    if (file != nullptr)
         fclose(file);
     return shifted;
 }
@@ -299,17 +300,17 @@ static const char *judge(const struct quorum *q, const struct loaded *l)
 {
     struct log_end noted = note_read(q->dir);
     raft_index last = l->start_index + l->entries_count - 1;
-    raft_term last_term = l->entries_count > 0  ? l->entries[l->entries_count - 1].term
-                          : l->snapshot != NULL ? l->snapshot->term
-                                                : 0;
+    raft_term last_term = l->entries_count > 0     ? l->entries[l->entries_count - 1].term
+                          : l->snapshot != nullptr ? l->snapshot->term
+                                                   : 0;
     /* A node that bootstraps writes the marker after the first entry. So a longer log needs a
      * marker with a Raft id. The only voter is an exception: its log cannot be another node's. */
-    if (q->marker.raft_id == 0 && (l->snapshot != NULL || l->entries_count > 1) &&
+    if (q->marker.raft_id == 0 && (l->snapshot != nullptr || l->entries_count > 1) &&
         !(q->options.voter && q->options.voters_count == 1))
         return "quorum.properties is lost, which names the node that the log belongs to";
     if (l->term == 0 || l->term < last_term)
         return "term and vote are lost";
-    if (l->snapshot != NULL &&
+    if (l->snapshot != nullptr &&
         !database_snapshot_intact(slice_of(l->snapshot->bufs[0].base, l->snapshot->bufs[0].len)))
         return "the snapshot is damaged";
     if (is_shifted(q, l))
@@ -317,31 +318,31 @@ static const char *judge(const struct quorum *q, const struct loaded *l)
     struct promises promised = promises_read(q->dir);
     const char *broken = promises_broken(
         &promised, &(struct promises){q->marker.raft_id, l->term, l->voted_for, last});
-    if (broken != NULL)
+    if (broken != nullptr)
         return broken;
     if (noted.raft_id != q->marker.raft_id) {
         bool other = noted.raft_id != 0 && noted.raft_id == promised.id && q->marker.raft_id != 0;
-        return other && last > 1 ? "quorum.properties is older than the log" : NULL;
+        return other && last > 1 ? "quorum.properties is older than the log" : nullptr;
     }
     if (last < noted.index)
         return "entries at the end are lost";
     uint64_t closed = closed_end(q->raft_dir, UINT64_MAX);
-    if (closed == 0 && l->snapshot != NULL) /* the leader's snapshot has replaced all files */
+    if (closed == 0 && l->snapshot != nullptr) /* the leader's snapshot has replaced all files */
         closed = l->snapshot->index;
-    return closed < noted.closed ? "a file of entries is lost" : NULL;
+    return closed < noted.closed ? "a file of entries is lost" : nullptr;
 }
 
 /* Removes the files that a crash has left when the leader's snapshot replaced them. libraft does
  * not load those that end below the snapshot. Longer ones have other terms than the snapshot. */
 static const char *replaced_remove(const struct quorum *q, const struct loaded *l)
 {
-    if (l->snapshot == NULL)
-        return NULL;
+    if (l->snapshot == nullptr)
+        return nullptr;
     raft_term at = term_at(l, l->snapshot->index), after = term_at(l, l->snapshot->index + 1);
     bool replaced =
         (at != 0 && at != l->snapshot->term) || (after != 0 && after < l->snapshot->term);
     return segments_remove_below(q->raft_dir, replaced ? UINT64_MAX : l->start_index) == 0
-               ? NULL
+               ? nullptr
                : "files that a snapshot has replaced cannot be removed";
 }
 
@@ -369,7 +370,7 @@ const char *check_log(const struct quorum *q)
     struct raft_uv_transport transport = {.version = 1};
     struct raft_io io = {0};
     struct loaded l = {0};
-    const char *damage = NULL;
+    const char *damage = nullptr;
     (void)segments_mend(q->raft_dir, 0, 0);
     CHECK(uv_loop_init(&loop) == 0 && raft_uv_tcp_init(&transport, &loop) == 0);
     CHECK(raft_uv_init(&io, &loop, q->raft_dir, &transport) == 0);
@@ -380,10 +381,10 @@ const char *check_log(const struct quorum *q)
     } else if (rv == 0) { /* libraft reports other errors when it starts */
         rv = load(&io, q->raft_dir, &l);
         damage = rv == 0 ? judge(q, &l) : "it cannot be read";
-        if (damage == NULL)
+        if (damage == nullptr)
             damage = replaced_remove(q, &l);
     }
-    if (damage != NULL)
+    if (damage != nullptr)
         LOG_ERROR("the metadata log is damaged", "dir=%s damage=\"%s\" detail=\"%s\"", q->raft_dir,
                   damage, rv != 0 ? io.errmsg : "");
     if (rv == 0)
@@ -400,9 +401,9 @@ const char *check_log(const struct quorum *q)
 
 static int64_t number_in(sqlite3 *db, const char *key)
 {
-    sqlite3_stmt *row = NULL;
+    sqlite3_stmt *row = nullptr;
     int64_t number = -1;
-    if (sqlite3_prepare_v2(db, "SELECT value FROM cluster WHERE key=?", -1, &row, NULL) ==
+    if (sqlite3_prepare_v2(db, "SELECT value FROM cluster WHERE key=?", -1, &row, nullptr) ==
             SQLITE_OK &&
         sqlite3_bind_text(row, 1, key, -1, SQLITE_STATIC) == SQLITE_OK &&
         sqlite3_step(row) == SQLITE_ROW)
@@ -420,7 +421,7 @@ const char *check_database(const char *dir, sqlite3 *db)
         return "this node does not know its cluster yet";
     if (marker_read(dir, &marker) != 0 || marker.raft_id != noted.raft_id ||
         changed >= (int64_t)noted.changed)
-        return NULL;
+        return nullptr;
     return "no leader has told this node since its last start how much of its metadata is "
            "committed, so it has less than before";
 }

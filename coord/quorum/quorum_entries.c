@@ -15,7 +15,7 @@ static void copy_from(struct raft_append_entries *a, unsigned first)
         size += e->buf.len;
     a->entries = raft_calloc(a->n_entries, sizeof(*a->entries));
     char *batch = raft_malloc(size + 1);
-    CHECK(a->entries != NULL && batch != NULL);
+    CHECK(a->entries != nullptr && batch != nullptr);
     for (unsigned i = 0; i < a->n_entries; i++) {
         a->entries[i] = from[i];
         a->entries[i].batch = batch;
@@ -86,7 +86,7 @@ static void commit_last_change(struct quorum *q, struct raft_io *io, struct raft
         last > MIN(a->leader_commit, a->prev_log_index))
         return;
     a->n_entries = 0;
-    a->entries = NULL;
+    a->entries = nullptr;
     q->recv(io, &message);
 }
 

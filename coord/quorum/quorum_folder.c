@@ -40,11 +40,11 @@ static int rights_look(const struct quorum *q, char path[PATH_MAX])
 {
     snprintf(path, PATH_MAX, "%s", q->raft_dir);
     int err = refusal(path, R_OK | W_OK | X_OK);
-    DIR *folder = err == 0 ? opendir(path) : NULL;
-    if (folder == NULL)
+    DIR *folder = err == 0 ? opendir(path) : nullptr;
+    if (folder == nullptr)
         return err;
     const struct dirent *entry;
-    while (err == 0 && (entry = readdir(folder)) != NULL) {
+    while (err == 0 && (entry = readdir(folder)) != nullptr) {
         snprintf(path, PATH_MAX, "%s/%s", q->raft_dir, entry->d_name);
         err = refusal(path, mode_needed(entry->d_name));
     }
@@ -117,7 +117,7 @@ void folder_note_full(void *arg)
     struct quorum *q = arg;
     atomic_store(&q->lacks_room, true);
     folder_note(q, -ENOSPC);
-    if (q->options.callbacks.disk_full != NULL)
+    if (q->options.callbacks.disk_full != nullptr)
         q->options.callbacks.disk_full(q->options.callbacks.arg);
 }
 

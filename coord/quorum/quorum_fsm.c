@@ -35,7 +35,7 @@ static void publish(struct quorum *q)
     image_cell_set(q->cell, image_ref(img));
     if (!slice_is_null(img->cluster_id))
         quorum_set_cluster_id(q, img->cluster_id);
-    if (q->options.callbacks.published != NULL)
+    if (q->options.callbacks.published != nullptr)
         q->options.callbacks.published(q->options.callbacks.arg, img);
     image_unref(img);
 }
@@ -55,9 +55,9 @@ static void groups_report(struct quorum *q, const struct group_ids *ids)
 {
     const struct quorum_callbacks *c = &q->options.callbacks;
     struct slice any = SLICE_NULL;
-    if (atomic_load(&q->groups_watched) && (ids == NULL || ids->list.count > 0))
-        c->groups_changed(c->arg, ids != NULL ? ids->list.items : &any,
-                          ids != NULL ? ids->list.count : 1);
+    if (atomic_load(&q->groups_watched) && (ids == nullptr || ids->list.count > 0))
+        c->groups_changed(c->arg, ids != nullptr ? ids->list.items : &any,
+                          ids != nullptr ? ids->list.count : 1);
 }
 
 static void changes_store(struct quorum *q, int64_t index, const struct changes *changes,
@@ -69,7 +69,7 @@ static void changes_store(struct quorum *q, int64_t index, const struct changes 
     if (watched)
         database_groups_touched(q->database, changes, arena, &ids);
     database_apply(q->database, index, changes, img);
-    groups_report(q, watched ? &ids : NULL);
+    groups_report(q, watched ? &ids : nullptr);
     vec_deinit(&ids.list);
     image_unref(img);
 }
@@ -98,7 +98,7 @@ static int on_apply(struct raft_fsm *fsm, const struct raft_buffer *buf, void **
     vec_deinit(&changes.list);
     vec_deinit(&results.list);
     arena_deinit(&arena);
-    *result = NULL;
+    *result = nullptr;
     return 0;
 }
 
@@ -124,7 +124,7 @@ static int on_restore(struct raft_fsm *fsm, struct raft_buffer *buf)
     q->metadata = database_load(q->database);
     q->log_bytes = 0;
     publish(q);
-    groups_report(q, NULL);
+    groups_report(q, nullptr);
     struct arena arena;
     struct slice results;
     arena_init(&arena, 0);
@@ -186,16 +186,16 @@ static int on_snapshot(struct raft_fsm *fsm, struct raft_buffer *bufs[], unsigne
     if (q->log.cuts.count > 0)
         return RAFT_BUSY;
     log_lend(q);
-    struct database_pin *pin = snapshot_is_early(q) ? NULL : database_pin(q->database);
+    struct database_pin *pin = snapshot_is_early(q) ? nullptr : database_pin(q->database);
     log_take(q);
-    if (pin == NULL) {
+    if (pin == nullptr) {
         snapshot_later(q);
         return RAFT_BUSY;
     }
     q->snapshot = (struct snapshot_job){.active = true, .pin = pin};
     *bufs = raft_malloc(sizeof(**bufs));
-    CHECK(*bufs != NULL);
-    (*bufs)[0] = (struct raft_buffer){NULL, 0};
+    CHECK(*bufs != nullptr);
+    (*bufs)[0] = (struct raft_buffer){nullptr, 0};
     *n_bufs = 1;
     q->snapshot.bufs = *bufs;
     trailing_limit(q);
@@ -209,15 +209,15 @@ static int on_finalize(struct raft_fsm *fsm, struct raft_buffer *bufs[], unsigne
 {
     struct quorum *q = fsm->data;
     thread_assert(&QUORUM);
-    if (*bufs != NULL) {
+    if (*bufs != nullptr) {
         for (unsigned i = 0; i < *n_bufs; i++)
             raft_free((*bufs)[i].base);
         raft_free(*bufs);
     }
-    *bufs = NULL;
+    *bufs = nullptr;
     *n_bufs = 0;
     database_pin_free(q->snapshot.pin);
-    q->snapshots += q->snapshot.data != NULL;
+    q->snapshots += q->snapshot.data != nullptr;
     q->snapshot = (struct snapshot_job){0};
     return 0;
 }
@@ -230,7 +230,7 @@ static void encode_work(uv_work_t *work)
         job->pin = database_pin(CONTAINER_OF(job, struct quorum, snapshot)->database);
     }
     if (database_pin_encode(job->pin, &job->data, &job->size) != 0)
-        job->data = NULL;
+        job->data = nullptr;
     job->whole = segments_mend(CONTAINER_OF(job, struct quorum, snapshot)->raft_dir, job->first, 0);
 }
 
@@ -252,8 +252,8 @@ static void encode_done(uv_work_t *work, int status)
     job->working = false;
     job->bufs[0] = (struct raft_buffer){job->data, job->size};
     database_pin_free(job->pin);
-    job->pin = NULL;
-    if (job->data == NULL) {
+    job->pin = nullptr;
+    if (job->data == nullptr) {
         LOG_ERROR("the metadata is too large for a snapshot, keeping the whole log",
                   "index=%llu size=%zu", job->snapshot->index, job->size);
         snapshot_later(q);

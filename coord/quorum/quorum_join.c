@@ -83,7 +83,7 @@ static void claim_look(struct quorum *q, const struct transport_hello *hello)
     if (!votes_alone(q) || !q->ready || q->options.restore || !another_claims(q, hello))
         return;
     struct image *img = image_cell_get(q->cell);
-    bool used = img != NULL && img->topics_count > 0;
+    bool used = img != nullptr && img->topics_count > 0;
     image_unref(img);
     if (used)
         return;
@@ -110,7 +110,7 @@ static void mark_adopt(struct quorum *q, const struct transport_hello *hello)
 bool join_admit(void *arg, const struct transport_hello *hello)
 {
     struct quorum *q = arg;
-    const char *reason = NULL;
+    const char *reason = nullptr;
     claim_look(q, hello);
     mark_adopt(q, hello);
     rivals_see(q, hello->node_id, hello->cluster_id, hello->restored);
@@ -123,7 +123,7 @@ bool join_admit(void *arg, const struct transport_hello *hello)
         reason = "it belongs to another cluster";
     else if (hello->restored != q->marker.restored)
         reason = "its log is not from the same restore of the cluster";
-    if (reason == NULL) {
+    if (reason == nullptr) {
         prefetch_note(q, hello->from, hello->address);
         return true;
     }
@@ -346,7 +346,7 @@ static bool unnamed_voters_explain(const struct quorum *q, struct buffer *out)
     int named_count = 0, missing_count = 0;
     bool unnamed = false;
     FOR_EACH (id, q->status.voters, q->status.voters_count) {
-        bool in_file = places_in_file(q, *id) != NULL;
+        bool in_file = places_in_file(q, *id) != nullptr;
         if (in_file)
             named[named_count++] = *id;
         if (*id == q->options.node_id || has_answered(&q->join, *id))
@@ -424,7 +424,7 @@ static void round_judge(struct quorum *q)
 static void probed(struct quorum *q, const struct transport_answer *answer)
 {
     struct join *j = &q->join;
-    if (answer != NULL) {
+    if (answer != nullptr) {
         j->empty += answer->status == STATUS_EMPTY || answer->status == STATUS_FORMING;
         vec_push(&j->answers.list, *answer);
     }
@@ -483,15 +483,15 @@ static void answered(void *arg, const struct transport_answer *answer)
     q->join.asks--;
     if (q->closing)
         return;
-    if (answer == NULL && question.voter != NULL)
+    if (answer == nullptr && question.voter != nullptr)
         note_missing(&q->join, question.voter, transport_ask_error(q->transport));
-    else if (answer == NULL && quorum_status_votes(&q->status, question.member))
+    else if (answer == nullptr && quorum_status_votes(&q->status, question.member))
         note_missing(&q->join, &(struct quorum_voter){question.member, question.address},
                      transport_ask_error(q->transport));
-    else if (answer != NULL && question.voter != NULL && question.voter->node_id >= 0 &&
+    else if (answer != nullptr && question.voter != nullptr && question.voter->node_id >= 0 &&
              question.voter->node_id != answer->node_id)
         note_other(q, question.voter, answer->node_id);
-    else if (answer != NULL && question.voter != NULL &&
+    else if (answer != nullptr && question.voter != nullptr &&
              strcmp(answer->cluster_id, q->marker.cluster_id) == 0)
         places_found(q, answer->node_id, question.address);
     question.done(q, answer);
@@ -522,10 +522,10 @@ static void ask_all(struct quorum *q, const struct transport_hello *hello,
     FOR_EACH (s, q->raft.configuration.servers, (int)q->raft.configuration.n) {
         int32_t node_id = raft_id_node(s->id);
         const char *address = places_find(q, s);
-        if (node_id == q->options.node_id || places_in_file(q, node_id) != NULL ||
+        if (node_id == q->options.node_id || places_in_file(q, node_id) != nullptr ||
             address[0] == '\0' || is_configured(q, address))
             continue;
-        ask(q, hello, address, (struct question){q, NULL, done, node_id, ""});
+        ask(q, hello, address, (struct question){q, nullptr, done, node_id, ""});
     }
 }
 
@@ -572,7 +572,7 @@ static void compared(struct quorum *q, const struct transport_answer *answer)
     bool ours = false;
     /* A bootstrap server may be this node itself. And a node that has not started Raft does not
      * know which cluster is right. */
-    if (answer != NULL && answer->node_id != q->options.node_id) {
+    if (answer != nullptr && answer->node_id != q->options.node_id) {
         ours = strcmp(answer->cluster_id, q->marker.cluster_id) == 0;
         if (!ours && answer->status == STATUS_FORMED)
             snprintf(j->cluster_id, sizeof(j->cluster_id), "%s", answer->cluster_id);
@@ -589,7 +589,7 @@ static void former_place_answered(void *arg, const struct transport_answer *answ
     q->join.asks--;
     if (q->closing)
         return;
-    if (answer != NULL && answer->cluster_id[0] != '\0' &&
+    if (answer != nullptr && answer->cluster_id[0] != '\0' &&
         strcmp(answer->cluster_id, q->marker.cluster_id) != 0) {
         LOG_ERROR("this folder was used at an address where another cluster is now: were two "
                   "folders exchanged? Stopping, nothing was changed in it",
@@ -636,12 +636,12 @@ static void join_answered(void *arg, const struct transport_answer *answer)
     j->asks--;
     if (q->closing)
         return;
-    if (answer != NULL && answer->status == STATUS_JOINED) {
+    if (answer != nullptr && answer->status == STATUS_JOINED) {
         LOG_INFO("joined the quorum", "raft_id=%llu", q->marker.raft_id);
         j->phase = JOIN_IDLE;
-    } else if (answer != NULL && answer->status == STATUS_REFUSED) {
+    } else if (answer != nullptr && answer->status == STATUS_REFUSED) {
         complain(q, "the leader refuses: is another node running under this id?");
-    } else if (answer == NULL || answer->status == STATUS_NOT_LEADER) {
+    } else if (answer == nullptr || answer->status == STATUS_NOT_LEADER) {
         snprintf(j->leader_address, sizeof(j->leader_address), "%s",
                  answer ? answer->leader_address : "");
     }
@@ -652,7 +652,7 @@ static void found_leader(struct quorum *q, const struct transport_answer *answer
 {
     struct join *j = &q->join;
     struct quorum_side side;
-    if (answer != NULL)
+    if (answer != nullptr)
         vec_push(&j->answers.list, *answer);
     if (j->asks > 0)
         return;
@@ -787,7 +787,7 @@ int join_start(struct quorum *q)
                   "dir=%s", q->dir);
         return -EINVAL;
     }
-    q->join.damaged = !empty && check_log(q) != NULL;
+    q->join.damaged = !empty && check_log(q) != nullptr;
     bool lost = q->join.damaged || q->marker.raft_id != 0 || q->marker.damaged ||
                 q->marker.cluster_id[0] != '\0';
     if (!empty && !q->join.damaged && must_compare(q)) {

@@ -334,7 +334,7 @@ void log_turn(const struct quorum *q)
     if (strncmp(q->io.errmsg, WITH_ERRNO, strlen(WITH_ERRNO)) == 0) {
         char text[RAFT_ERRMSG_BUF_SIZE + 128];
         snprintf(text, sizeof(text), "%s (%s)", q->io.errmsg,
-                 strerror((int)strtol(q->io.errmsg + strlen(WITH_ERRNO), NULL, 10)));
+                 strerror((int)strtol(q->io.errmsg + strlen(WITH_ERRNO), nullptr, 10)));
         write_failed(q, text);
     }
     if (strncmp(q->io.errmsg, "write failed", 12) == 0 ||
@@ -350,7 +350,7 @@ void log_turn(const struct quorum *q)
 /* Returns what follows `words` at the beginning of `message`, or NULL. */
 static const char *text_after(const char *message, const char *words)
 {
-    return strncmp(message, words, strlen(words)) == 0 ? message + strlen(words) : NULL;
+    return strncmp(message, words, strlen(words)) == 0 ? message + strlen(words) : nullptr;
 }
 
 /* libraft 0.22.1 creates its files ahead. If it cannot sync the folder then, it leaves the new file
@@ -374,17 +374,17 @@ static void traced(struct raft_tracer *tracer, int type, const void *info)
 {
     struct quorum *q = tracer->impl;
     const struct raft_tracer_info *trace = info;
-    if (q->raft.tracer != NULL) /* with LIBRAFT_TRACE */
+    if (q->raft.tracer != nullptr) /* with LIBRAFT_TRACE */
         q->raft.tracer->emit(q->raft.tracer, type, info);
     if (type != RAFT_TRACER_DIAGNOSTIC)
         return;
     const char *message = trace->diagnostic.message;
     const char *segment = text_after(message, "retry creating segment ");
-    if (segment != NULL)
+    if (segment != nullptr)
         segment_retry(q, segment);
-    else if (text_after(message, "completed creation of ") != NULL)
+    else if (text_after(message, "completed creation of ") != nullptr)
         retries_note(q, &q->log.segment_fails, false);
-    else if (text_after(message, "retry snapshot write") != NULL)
+    else if (text_after(message, "retry snapshot write") != nullptr)
         retries_note(q, &q->log.snapshot_fails, true);
 }
 
@@ -392,7 +392,7 @@ int log_init(struct quorum *q)
 {
     struct quorum_log *log = &q->log;
     log->notes = check_cuts_open(q->dir);
-    if (log->notes == NULL)
+    if (log->notes == nullptr)
         return -EIO;
     log->tracer = (struct raft_tracer){.impl = q, .version = 2, .emit = traced};
     raft_uv_set_tracer(&q->io, &log->tracer);
@@ -414,9 +414,9 @@ int log_init(struct quorum *q)
 void log_deinit(struct quorum *q)
 {
     vec_deinit(&q->log.cuts);
-    if (q->log.notes != NULL)
+    if (q->log.notes != nullptr)
         fclose(q->log.notes);
-    if (q->log.promises_file != NULL)
+    if (q->log.promises_file != nullptr)
         fclose(q->log.promises_file);
     for (int i = 0; i < LOG_SPARE && q->log.spare[i] > 0; i++)
         close(q->log.spare[i]);

@@ -29,7 +29,7 @@ int file_read_text(const char *path, char *text, size_t size)
 {
     FILE *file = fopen(path, "re");
     text[0] = '\0';
-    if (file == NULL)
+    if (file == nullptr)
         return -errno;
     text[fread(text, 1, size - 1, file)] = '\0';
     int err = ferror(file) ? -EIO : 0;
@@ -46,17 +46,17 @@ int marker_read(const char *dir, struct quorum_marker *out)
     if (err != 0)
         return err == -ENOENT ? 0 : read_failed(path, -err);
     bool damaged = text_checksum_check(text) == TEXT_DAMAGED;
-    while ((line = strsep(&rest, "\r\n")) != NULL) {
+    while ((line = strsep(&rest, "\r\n")) != nullptr) {
         char *value = strchr(line, '=');
-        if (value == NULL)
+        if (value == nullptr)
             continue;
         *value++ = '\0';
         if (strcmp(line, "node.id") == 0)
-            out->node_id = (int32_t)strtol(value, NULL, 10);
+            out->node_id = (int32_t)strtol(value, nullptr, 10);
         else if (strcmp(line, "raft.id") == 0)
-            out->raft_id = strtoull(value, NULL, 10);
+            out->raft_id = strtoull(value, nullptr, 10);
         else if (strcmp(line, "restored") == 0)
-            out->restored = strtoull(value, NULL, 10);
+            out->restored = strtoull(value, nullptr, 10);
         else if (strcmp(line, "restoring") == 0)
             out->restoring = true, out->from_file = strcmp(value, "file") == 0;
         else if (strcmp(line, "moved") == 0)
@@ -97,7 +97,7 @@ static int write_file(const char *dir, const struct quorum_marker *m)
     snprintf(path, sizeof(path), "%s/" MARKER, dir);
     snprintf(temporary, sizeof(temporary), "%s/" MARKER ".new", dir);
     FILE *file = fopen(temporary, "we");
-    if (file == NULL)
+    if (file == nullptr)
         return -errno;
     buffer_printf(&text, "node.id=%d\nraft.id=%llu\ncluster.id=%s\naddress=%s\n", m->node_id,
                   m->raft_id, m->cluster_id, m->address);
@@ -147,11 +147,11 @@ int marker_lock(const char *dir)
 bool marker_folder_empty(const char *dir)
 {
     DIR *folder = opendir(dir);
-    if (folder == NULL)
+    if (folder == nullptr)
         return true;
     bool empty = true;
     const struct dirent *entry;
-    while (empty && (entry = readdir(folder)) != NULL)
+    while (empty && (entry = readdir(folder)) != nullptr)
         empty = strncmp(entry->d_name, "metadata", 8) != 0 &&
                 strncmp(entry->d_name, "open-", 5) != 0 &&
                 strncmp(entry->d_name, "snapshot-", 9) != 0 && entry->d_name[0] != '0';
@@ -175,11 +175,11 @@ int file_replace(const char *temporary, const char *path)
 static int folder_delete(const char *dir)
 {
     DIR *folder = opendir(dir);
-    if (folder == NULL)
+    if (folder == nullptr)
         return errno == ENOENT ? 0 : -errno;
     int err = 0;
     const struct dirent *entry;
-    while ((entry = readdir(folder)) != NULL) {
+    while ((entry = readdir(folder)) != nullptr) {
         if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0 &&
             unlinkat(dirfd(folder), entry->d_name, 0) != 0)
             err = -errno;
@@ -190,8 +190,8 @@ static int folder_delete(const char *dir)
 
 int folder_replace(const char *dir, const char *aside)
 {
-    int err = folder_delete(aside != NULL ? aside : dir);
-    if (err == 0 && aside != NULL && rename(dir, aside) != 0 && errno != ENOENT)
+    int err = folder_delete(aside != nullptr ? aside : dir);
+    if (err == 0 && aside != nullptr && rename(dir, aside) != 0 && errno != ENOENT)
         err = -errno;
     if (err == 0 && mkdir(dir, 0755) != 0)
         err = -errno;

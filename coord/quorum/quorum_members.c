@@ -74,7 +74,7 @@ static const struct raft_server *server_find(const struct quorum *q, raft_id id)
         if (s->id == id)
             return s;
     }
-    return NULL;
+    return nullptr;
 }
 
 /* Finds a member that must be removed first: an older Raft id of the same node, or another node at
@@ -87,7 +87,7 @@ static const struct raft_server *server_in_the_way(const struct quorum *q, raft_
             (raft_id_node(s->id) == raft_id_node(id) || strcmp(places_find(q, s), address) == 0))
             return s;
     }
-    return NULL;
+    return nullptr;
 }
 
 bool members_heard_lately(const struct quorum *q, raft_id id)
@@ -116,7 +116,7 @@ static bool must_note_address(const struct quorum *q, const struct raft_server *
 {
     return strcmp(s->address, address) != 0 &&
            (s->role != RAFT_VOTER ||
-            (places_in_file(q, raft_id_node(s->id)) == NULL && can_be_spared(q, s)));
+            (places_in_file(q, raft_id_node(s->id)) == nullptr && can_be_spared(q, s)));
 }
 
 static enum join_status take_in(struct quorum *q, raft_id id, const char *address)
@@ -124,18 +124,18 @@ static enum join_status take_in(struct quorum *q, raft_id id, const char *addres
     if (q->members.changing)
         return STATUS_PENDING;
     const struct raft_server *s = server_find(q, id);
-    const struct raft_server *other = s == NULL ? server_in_the_way(q, id, address) : NULL;
-    if (s != NULL && must_note_address(q, s, address))
-        change(q, MEMBER_REMOVE, id, NULL, "it has another address now");
-    else if (other != NULL &&
+    const struct raft_server *other = s == nullptr ? server_in_the_way(q, id, address) : nullptr;
+    if (s != nullptr && must_note_address(q, s, address))
+        change(q, MEMBER_REMOVE, id, nullptr, "it has another address now");
+    else if (other != nullptr &&
              (other->id == q->marker.raft_id || members_heard_lately(q, other->id)))
         return STATUS_REFUSED;
-    else if (other != NULL)
-        change(q, MEMBER_REMOVE, other->id, NULL, "another one is in its place");
-    else if (s == NULL)
+    else if (other != nullptr)
+        change(q, MEMBER_REMOVE, other->id, nullptr, "another one is in its place");
+    else if (s == nullptr)
         change(q, MEMBER_ADD, id, address, "it asked");
     else if (s->role == RAFT_SPARE)
-        change(q, MEMBER_STANDBY, id, NULL, "it asked");
+        change(q, MEMBER_STANDBY, id, nullptr, "it asked");
     else
         return STATUS_JOINED;
     return STATUS_PENDING;
@@ -175,7 +175,7 @@ static bool forgetful_remove(struct quorum *q)
                              : "it joins the quorum again when all other voters run");
         }
         if (spared) {
-            change(q, MEMBER_REMOVE, s->id, NULL, "it lost entries");
+            change(q, MEMBER_REMOVE, s->id, nullptr, "it lost entries");
             return true;
         }
     }
@@ -205,16 +205,16 @@ static struct voters_member member_of(const struct quorum *q, const struct image
                                   .leader = s->id == q->marker.raft_id,
                                   .leaving = drained,
                                   .sick = broker_is_demoted(img, node_id),
-                                  .stuck = voters_doubt(img, troubles, node_id) != NULL,
-                                  .inactive = b != NULL && (b->fenced || b->shutting_down),
+                                  .stuck = voters_doubt(img, troubles, node_id) != nullptr,
+                                  .inactive = b != nullptr && (b->fenced || b->shutting_down),
                                   .majority_us = places_majority_us(q, s->id),
-                                  .gone = drained && b == NULL,
-                                  .named = places_in_file(q, node_id) != NULL,
-                                  .broker = b != NULL,
+                                  .gone = drained && b == nullptr,
+                                  .named = places_in_file(q, node_id) != nullptr,
+                                  .broker = b != nullptr,
                                   .founder = s->id == raft_id_of(node_id, 0),
                                   .silent_ms = heard_ms >= 0 ? now_ms - heard_ms : INT64_MAX,
                                   .stored_index = (int64_t)stored,
-                                  .rack = b != NULL ? b->rack : SLICE_NULL};
+                                  .rack = b != nullptr ? b->rack : SLICE_NULL};
 }
 
 static void wanted_done(void *arg, enum error_code err, struct slice value)
@@ -261,13 +261,13 @@ static void voters_step_take(struct quorum *q, const struct voters_change *c)
     case VOTERS_PROMOTE:
         /* A member that has every entry would get its vote at once, even if it has just died. */
         if (!MUTANT(MUTANT_VOTE_NEVER_RETURNS) && fsm_append_empty(q))
-            change(q, MEMBER_VOTER, c->member->raft_id, NULL, c->reason);
+            change(q, MEMBER_VOTER, c->member->raft_id, nullptr, c->reason);
         break;
     case VOTERS_DEMOTE:
-        change(q, MEMBER_STANDBY, c->member->raft_id, NULL, c->reason);
+        change(q, MEMBER_STANDBY, c->member->raft_id, nullptr, c->reason);
         break;
     case VOTERS_FORGET:
-        change(q, MEMBER_REMOVE, c->member->raft_id, NULL, c->reason);
+        change(q, MEMBER_REMOVE, c->member->raft_id, nullptr, c->reason);
         break;
     case VOTERS_HAND_OVER:
         if (raft_transfer(&q->raft, &q->members.transfer, c->member->raft_id, handed_over) == 0)
@@ -281,7 +281,7 @@ static void nearer_hand_over(struct quorum *q, const struct voters_member *membe
                              int64_t now_ms)
 {
     const struct voters_member *m = nearness_look(&q->members.nearness, members, count, now_ms);
-    if (m == NULL)
+    if (m == nullptr)
         return;
     char reason[96];
     snprintf(reason, sizeof(reason), "that node reaches a majority in %d ms, and this one in %d ms",

@@ -23,8 +23,8 @@ static void proposal_answer(struct proposal *p, enum error_code err, int64_t ind
 static void proposals_fail(struct list *list, enum error_code err)
 {
     struct list *node;
-    while ((node = list_pop_front(list)) != NULL)
-        proposal_answer(CONTAINER_OF(node, struct proposal, link), err, -1, NULL);
+    while ((node = list_pop_front(list)) != nullptr)
+        proposal_answer(CONTAINER_OF(node, struct proposal, link), err, -1, nullptr);
 }
 
 /* libraft reports the batches that are in entries. */
@@ -70,7 +70,7 @@ static void entry_answer(struct in_flight *f)
     CHECK(command_results_decode(buffer_slice(&f->results), &all) == 0);
     size_t at = 0;
     struct list *node;
-    while ((node = list_pop_front(&f->proposals)) != NULL) {
+    while ((node = list_pop_front(&f->proposals)) != nullptr) {
         struct proposal *p = CONTAINER_OF(node, struct proposal, link);
         struct command_results part = {0};
         part.list.items = all.list.items + at;
@@ -78,7 +78,7 @@ static void entry_answer(struct in_flight *f)
         at += part.list.count;
         CHECK(at <= all.list.count);
         if (part.list.count > 0 && part.list.items[0].error_code == COMMAND_TOO_EARLY)
-            proposal_answer(p, COMMAND_TOO_EARLY, -1, NULL);
+            proposal_answer(p, COMMAND_TOO_EARLY, -1, nullptr);
         else
             proposal_answer(p, ERR_NONE, f->index, &part);
     }
@@ -124,7 +124,7 @@ static void entry_propose(struct quorum *q)
     vec_deinit(&batches);
     struct raft_buffer buf = {.len = (entry.size + 7) & ~(size_t)7};
     buf.base = raft_malloc(buf.len);
-    CHECK(buf.base != NULL);
+    CHECK(buf.base != nullptr);
     memcpy(buf.base, entry.data, entry.size);
     memset((char *)buf.base + entry.size, 0, buf.len - entry.size);
     buffer_deinit(&entry);
@@ -242,9 +242,9 @@ static void batch_arrived(struct inbox_message *message)
 {
     struct proposal *p = CONTAINER_OF(message, struct proposal, message);
     if (!p->q->ready || p->q->stopping)
-        proposal_answer(p, ERR_NOT_CONTROLLER, -1, NULL);
+        proposal_answer(p, ERR_NOT_CONTROLLER, -1, nullptr);
     else if (command_batch_check(buffer_slice(&p->batch)) != ERR_NONE)
-        proposal_answer(p, ERR_INVALID_REQUEST, -1, NULL);
+        proposal_answer(p, ERR_INVALID_REQUEST, -1, nullptr);
     else
         proposal_push(p->q, p);
 }
@@ -258,5 +258,5 @@ void quorum_submit_batch(struct quorum *q, struct slice batch, quorum_batch_done
     p->arg = arg;
     buffer_append_slice(&p->batch, batch);
     if (!inbox_post(&q->inbox, &p->message))
-        proposal_answer(p, ERR_NOT_CONTROLLER, -1, NULL);
+        proposal_answer(p, ERR_NOT_CONTROLLER, -1, nullptr);
 }

@@ -32,13 +32,13 @@ static struct peer *peer_find(const struct quorum *q, raft_id id)
         if (peer->id == id)
             return peer;
     }
-    return NULL;
+    return nullptr;
 }
 
 static struct peer *peer_get(struct quorum *q, raft_id id)
 {
     struct peer *found = peer_find(q, id);
-    if (found != NULL)
+    if (found != nullptr)
         return found;
     if (q->peers.count >= PEERS_MAX)
         vec_remove(&q->peers, 0);
@@ -49,7 +49,7 @@ static struct peer *peer_get(struct quorum *q, raft_id id)
 int64_t raft_side_heard_ms(const struct quorum *q, raft_id id)
 {
     const struct peer *peer = peer_find(q, id);
-    return peer != NULL ? peer->heard_ms : -1;
+    return peer != nullptr ? peer->heard_ms : -1;
 }
 
 static void answer_note(struct quorum *q, const struct raft_message *message)
@@ -65,7 +65,7 @@ static void answer_note(struct quorum *q, const struct raft_message *message)
 bool raft_side_has_lost(const struct quorum *q, raft_id id)
 {
     const struct peer *peer = peer_find(q, id);
-    return peer != NULL && peer->lacks_since_ms >= q->members.lead_since_ms &&
+    return peer != nullptr && peer->lacks_since_ms >= q->members.lead_since_ms &&
            peer->lacks_until_ms - peer->lacks_since_ms >= LACKING_MS &&
            clock_monotonic_ms() - peer->lacks_until_ms < LACKING_MS / 2;
 }
@@ -343,8 +343,8 @@ static int raft_failed(struct quorum *q, const char *what, int rv)
 /* libraft 0.22.1 formats a text for every step and then discards it. This turns the texts off. */
 static void say_nothing(struct quorum *q)
 {
-    if (getenv("LIBRAFT_TRACE") == NULL)
-        q->raft.tracer = NULL;
+    if (getenv("LIBRAFT_TRACE") == nullptr)
+        q->raft.tracer = nullptr;
 }
 
 /* libraft 0.22.1 seeds rand() with the clock's millisecond. Nodes that start together on one

@@ -58,7 +58,7 @@ static int log_aside(struct quorum *q)
         snprintf(path, sizeof(path), "%s.replaced.%d", q->raft_dir, i);
     if (marker_folder_empty(q->raft_dir))
         return 0;
-    return folder_replace(q->raft_dir, q->marker.from_file ? NULL : path);
+    return folder_replace(q->raft_dir, q->marker.from_file ? nullptr : path);
 }
 
 static int refuse(const struct quorum *q, const char *reason)
@@ -69,7 +69,7 @@ static int refuse(const struct quorum *q, const char *reason)
 
 int restore_begin(struct quorum *q)
 {
-    bool own_log = q->options.restore_from == NULL;
+    bool own_log = q->options.restore_from == nullptr;
     if (own_log && q->marker.from_file)
         return refuse(q, "a restore from a file did not finish: run it again with the same file");
     if (own_log && marker_folder_empty(q->raft_dir))
@@ -96,10 +96,10 @@ void restore_turn(struct quorum *q)
     if (atomic_load(&r->done) || !q->ready || q->snapshot.active)
         return;
     if (!r->edited) {
-        if (q->options.restore_from != NULL &&
+        if (q->options.restore_from != nullptr &&
             database_import(q->database, q->options.restore_from) != 0)
             abort(); /* the error is logged; the file was checked before */
-        database_take_over(q->database, q->options.node_id, q->options.restore_from == NULL);
+        database_take_over(q->database, q->options.node_id, q->options.restore_from == nullptr);
         fsm_reload(q);
         r->edited = true;
         r->snapshots = q->snapshots;
@@ -117,11 +117,11 @@ void restore_turn(struct quorum *q)
 /* Reads the first value of the result as text. Returns false when there is none. */
 static bool answer_of(sqlite3 *db, const char *sql, char out[200])
 {
-    sqlite3_stmt *row = NULL;
-    bool found =
-        sqlite3_prepare_v2(db, sql, -1, &row, NULL) == SQLITE_OK && sqlite3_step(row) == SQLITE_ROW;
-    const unsigned char *text = found ? sqlite3_column_text(row, 0) : NULL;
-    snprintf(out, 200, "%s", text != NULL ? (const char *)text : sqlite3_errmsg(db));
+    sqlite3_stmt *row = nullptr;
+    bool found = sqlite3_prepare_v2(db, sql, -1, &row, nullptr) == SQLITE_OK &&
+                 sqlite3_step(row) == SQLITE_ROW;
+    const unsigned char *text = found ? sqlite3_column_text(row, 0) : nullptr;
+    snprintf(out, 200, "%s", text != nullptr ? (const char *)text : sqlite3_errmsg(db));
     sqlite3_finalize(row);
     return found;
 }
@@ -129,10 +129,10 @@ static bool answer_of(sqlite3 *db, const char *sql, char out[200])
 /* Checks the file before anything in the folder is changed. */
 static bool is_backup(const char *file)
 {
-    sqlite3 *db = NULL;
+    sqlite3 *db = nullptr;
     char answer[200] = "it cannot be opened";
     bool right =
-        sqlite3_open_v2(file, &db, SQLITE_OPEN_READONLY, NULL) == SQLITE_OK &&
+        sqlite3_open_v2(file, &db, SQLITE_OPEN_READONLY, nullptr) == SQLITE_OK &&
         answer_of(db, "PRAGMA integrity_check", answer) && strcmp(answer, "ok") == 0 &&
         answer_of(db, "SELECT (SELECT count(*) FROM partitions) + (SELECT count(*) FROM slots)",
                   answer);
@@ -165,9 +165,9 @@ int quorum_restore(const struct quorum_options *options, const char *file)
     own.restore = true;
     own.restore_from = file;
     own.callbacks = (struct quorum_callbacks){0};
-    if (file != NULL && !is_backup(file))
+    if (file != nullptr && !is_backup(file))
         return -EBADMSG;
-    int err = file != NULL ? check_room(own.dir) : 0;
+    int err = file != nullptr ? check_room(own.dir) : 0;
     if (err != 0 || (err = quorum_start(&own, &q)) != 0)
         return err;
     for (int i = 0; i < RESTORE_S_MAX * LOOKS_PER_S && !atomic_load(&q->restore.done); i++) {
@@ -187,12 +187,12 @@ int quorum_restore(const struct quorum_options *options, const char *file)
 
 static bool copy_to(sqlite3 *db, const char *file)
 {
-    sqlite3_stmt *vacuum = NULL;
+    sqlite3_stmt *vacuum = nullptr;
     unlink(file);
     int fd = open(file, O_CREAT | O_EXCL | O_WRONLY | O_CLOEXEC, 0600); /* for its owner only */
     if (fd >= 0)
         close(fd);
-    bool ok = sqlite3_prepare_v2(db, "VACUUM INTO ?", -1, &vacuum, NULL) == SQLITE_OK &&
+    bool ok = sqlite3_prepare_v2(db, "VACUUM INTO ?", -1, &vacuum, nullptr) == SQLITE_OK &&
               sqlite3_bind_text(vacuum, 1, file, -1, SQLITE_STATIC) == SQLITE_OK &&
               sqlite3_step(vacuum) == SQLITE_DONE;
     sqlite3_finalize(vacuum);
@@ -204,21 +204,21 @@ static bool copy_to(sqlite3 *db, const char *file)
 int quorum_backup(const char *quorum_dir, const char *file)
 {
     char path[4096], temporary[4096];
-    sqlite3 *db = NULL;
-    const char *reason = NULL;
+    sqlite3 *db = nullptr;
+    const char *reason = nullptr;
     snprintf(path, sizeof(path), "%s/metadata.db", quorum_dir);
     snprintf(temporary, sizeof(temporary), "%s.new", file);
-    bool ok = sqlite3_open_v2(path, &db, SQLITE_OPEN_READONLY, NULL) == SQLITE_OK &&
+    bool ok = sqlite3_open_v2(path, &db, SQLITE_OPEN_READONLY, nullptr) == SQLITE_OK &&
               sqlite3_busy_timeout(db, 5000) == SQLITE_OK;
     if (ok)
         reason = check_database(quorum_dir, db);
-    if (!ok || (reason == NULL && !copy_to(db, temporary)))
+    if (!ok || (reason == nullptr && !copy_to(db, temporary)))
         reason = sqlite3_errmsg(db);
-    int err = reason == NULL ? file_replace(temporary, file) : 0;
+    int err = reason == nullptr ? file_replace(temporary, file) : 0;
     if (err != 0)
         reason = strerror(-err);
-    if (reason != NULL)
+    if (reason != nullptr)
         fprintf(stderr, "millrace: cannot write %s: %s\n", file, reason);
     sqlite3_close(db);
-    return reason == NULL ? 0 : -EIO;
+    return reason == nullptr ? 0 : -EIO;
 }

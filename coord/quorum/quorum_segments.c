@@ -56,7 +56,7 @@ static void closed_path(const char *dir, struct closed_file f, char path[4096])
 static int has_entries(const char *path)
 {
     FILE *file = fopen(path, "re");
-    if (file == NULL)
+    if (file == nullptr)
         return -errno;
     int has = read_number(file) != 0;
     if (ferror(file))
@@ -77,7 +77,7 @@ static struct extent measure(const char *path)
     struct extent out = {0};
     struct stat s;
     FILE *file = fopen(path, "re");
-    if (file == NULL || fstat(fileno(file), &s) != 0 || read_number(file) != 1)
+    if (file == nullptr || fstat(fileno(file), &s) != 0 || read_number(file) != 1)
         goto out;
     out.size = COUNT;
     while (out.size < s.st_size && fseeko(file, out.size + CHECKSUMS, SEEK_SET) == 0) {
@@ -94,7 +94,7 @@ static struct extent measure(const char *path)
         out.entries += count;
     }
 out:
-    if (file != NULL)
+    if (file != nullptr)
         fclose(file);
     return out;
 }
@@ -117,10 +117,10 @@ static int files_read(const char *dir, struct files *out)
     char path[4096];
     const struct dirent *entry;
     DIR *folder = opendir(dir);
-    if (folder == NULL)
+    if (folder == nullptr)
         return -errno;
     int has = 0;
-    while (has >= 0 && (entry = readdir(folder)) != NULL) {
+    while (has >= 0 && (entry = readdir(folder)) != nullptr) {
         if (sscanf(entry->d_name, "%16" SCNu64 "-%16" SCNu64, &f.first, &f.last) == 2)
             vec_push(&out->closed, f);
         if (sscanf(entry->d_name, "open-%" SCNu64, &number) != 1)

@@ -52,9 +52,9 @@ static void submission_free(struct submission *s)
 
 static void submission_answer(struct submission *s, enum error_code err, struct slice value)
 {
-    if (s->done != NULL)
+    if (s->done != nullptr)
         s->done(s->arg, err, value);
-    s->done = NULL;
+    s->done = nullptr;
 }
 
 static void timer_needed(struct quorum *q);
@@ -66,7 +66,7 @@ static struct own_batch *own_find(struct quorum *q, int64_t sequence)
     LIST_FOR_EACH (own, &q->own, struct own_batch, link)
         if (own->sequence == sequence)
             return own;
-    return NULL;
+    return nullptr;
 }
 
 static void own_done(struct own_batch *own, struct slice encoded)
@@ -75,7 +75,7 @@ static void own_done(struct own_batch *own, struct slice encoded)
     if (encoded.size > 0 && command_results_decode(encoded, &results) != 0)
         vec_clear(&results.list);
     struct list *node;
-    for (size_t i = 0; (node = list_pop_front(&own->submissions)) != NULL; i++) {
+    for (size_t i = 0; (node = list_pop_front(&own->submissions)) != nullptr; i++) {
         struct submission *s = CONTAINER_OF(node, struct submission, link);
         if (i < results.list.count)
             submission_answer(s, results.list.items[i].error_code, results.list.items[i].value);
@@ -116,8 +116,8 @@ static void own_encode(struct quorum *q, struct own_batch *own, uint32_t ahead, 
     command_encode_elect_leaders(&nothing, &(struct elect_leaders){.partitions_count = 0});
     LIST_FOR_EACH (s, &own->submissions, struct submission, link)
         vec_push(&commands,
-                 buffer_slice(s->done != NULL || MUTANT(MUTANT_TIMED_OUT_HAPPENS) ? &s->command
-                                                                                  : &nothing));
+                 buffer_slice(s->done != nullptr || MUTANT(MUTANT_TIMED_OUT_HAPPENS) ? &s->command
+                                                                                     : &nothing));
     struct command_batch batch = {q->options.node_id, q->options.incarnation,  own->sequence,
                                   commands.items,     (int32_t)commands.count, ahead};
     command_batch_encode(out, &batch);
@@ -156,7 +156,7 @@ static int32_t partitions_of(struct quorum *q, struct slice command)
     struct image *img = metadata_image(q->metadata);
     const struct image_topic *topic = image_find_topic_by_id(
         img, kind == COMMAND_DELETE_TOPIC ? c.delete_topic.topic_id : c.delete_and_keep.topic_id);
-    int32_t count = topic != NULL ? topic->partitions_count : 0;
+    int32_t count = topic != nullptr ? topic->partitions_count : 0;
     image_unref(img);
     return count;
 }
@@ -189,7 +189,7 @@ static void own_retry_soon(struct quorum *q, struct own_batch *own)
 void submit_not_proposed(struct quorum *q, int64_t sequence)
 {
     struct own_batch *own = own_find(q, sequence);
-    if (own == NULL)
+    if (own == nullptr)
         return;
     own->proposed = false;
     own_retry_soon(q, own);
@@ -200,7 +200,7 @@ void submit_not_proposed(struct quorum *q, int64_t sequence)
 static void own_repeat_behind(struct quorum *q, int64_t sequence)
 {
     struct own_batch *next = own_find(q, sequence + 1);
-    if (next == NULL)
+    if (next == nullptr)
         return;
     next->proposed = false;
     next->forwarded_to = -1;
@@ -212,7 +212,7 @@ static bool own_send(struct quorum *q, struct own_batch *own, uint32_t ahead)
 {
     int32_t leader = q->status.leader_id;
     bool elsewhere = !q->ready && leader >= 0 && leader != q->options.node_id &&
-                     q->options.callbacks.forward != NULL;
+                     q->options.callbacks.forward != nullptr;
     if (own->answered_index >= 0 || (elsewhere && own->forwarded_to == leader))
         return true;
     if (own->proposed)
@@ -266,7 +266,7 @@ static void forward_answered(struct inbox_message *message)
     struct forward_answer *a = CONTAINER_OF(message, struct forward_answer, message);
     struct quorum *q = a->q;
     struct own_batch *own = own_find(q, a->sequence);
-    if (own != NULL) {
+    if (own != nullptr) {
         own->forwards--;
         if (a->err == ERR_NONE) {
             own->answered_index = a->index;
@@ -307,8 +307,8 @@ static bool refused_for_level(struct quorum *q, struct submission *s)
     int level = command_level(buffer_slice(&s->command));
     if (level == LEVEL_FIRST)
         return false;
-    struct image *img = q->metadata != NULL ? metadata_image(q->metadata) : NULL;
-    bool known = img != NULL && img->cluster_id.size > 0;
+    struct image *img = q->metadata != nullptr ? metadata_image(q->metadata) : nullptr;
+    bool known = img != nullptr && img->cluster_id.size > 0;
     bool allowed = known && level <= level_of(img);
     image_unref(img);
     if (allowed)
@@ -385,7 +385,7 @@ void quorum_submit_in_term(struct quorum *q, int64_t term, struct slice command,
     s->message.run = submission_arrived;
     s->q = q;
     s->deadline_ms = clock_monotonic_ms() + timeout_ms;
-    s->done = done != NULL ? done : ignore; /* NULL means that it was answered */
+    s->done = done != nullptr ? done : ignore; /* NULL means that it was answered */
     s->arg = arg;
     buffer_append_slice(&s->command, command);
     if (!inbox_post(&q->inbox, &s->message)) {

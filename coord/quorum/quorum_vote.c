@@ -7,7 +7,8 @@ static bool votes_alone(raft_id id, const struct raft_snapshot *snapshot,
                         const struct raft_entry *entries, size_t count)
 {
     struct raft_configuration decoded;
-    const struct raft_configuration *conf = snapshot != NULL ? &snapshot->configuration : NULL;
+    const struct raft_configuration *conf =
+        snapshot != nullptr ? &snapshot->configuration : nullptr;
     int own = 0, others = 0;
     raft_configuration_init(&decoded);
     while (count > 0 && entries[count - 1].type != RAFT_CHANGE)
@@ -17,7 +18,7 @@ static bool votes_alone(raft_id id, const struct raft_snapshot *snapshot,
             return false; /* libraft reads it next and reports the error */
         conf = &decoded;
     }
-    for (unsigned i = 0; conf != NULL && i < conf->n; i++) {
+    for (unsigned i = 0; conf != nullptr && i < conf->n; i++) {
         own += conf->servers[i].role == RAFT_VOTER && conf->servers[i].id == id;
         others += conf->servers[i].role == RAFT_VOTER && conf->servers[i].id != id;
     }
@@ -109,7 +110,7 @@ void vote_tick(struct quorum *q)
         return;
     raft->follower_state.current_leader.id = 0;
     raft_free(raft->follower_state.current_leader.address);
-    raft->follower_state.current_leader.address = NULL;
+    raft->follower_state.current_leader.address = nullptr;
 }
 
 void vote_init(struct quorum *q)

@@ -80,7 +80,7 @@ int __wrap_UvFsCreateTempFile(const char *dir, struct raft_buffer *bufs, unsigne
 int __wrap_UvFsFinalizeTempFile(int fd, const char *dir, const char *name, char *errmsg)
 {
     char from[PATH_MAX], to[PATH_MAX];
-    temporary_path(dir, strstr(name, ".meta") != NULL, from);
+    temporary_path(dir, strstr(name, ".meta") != nullptr, from);
     snprintf(to, sizeof(to), "%s/%s", dir, name);
     return close(fd) != 0 || rename(from, to) != 0 ? give_up(dir, -errno, errmsg) : 0;
 }
@@ -94,7 +94,7 @@ __attribute__((weak)) int __real_UvFsProbeCapabilities(const char *dir, size_t *
 int __wrap_UvFsProbeCapabilities(const char *dir, size_t *direct, bool *async, char *errmsg)
 {
     int rv = __real_UvFsProbeCapabilities(dir, direct, async, errmsg);
-    if (rv == 0 || strstr(errmsg, "unsupported file system") == NULL)
+    if (rv == 0 || strstr(errmsg, "unsupported file system") == nullptr)
         return rv;
     *direct = 0;
     *async = false;

@@ -18,7 +18,7 @@ static const struct raft_server *member_find(const struct quorum *q, int32_t nod
     FOR_EACH (s, q->raft.configuration.servers, (int)q->raft.configuration.n)
         if (raft_id_node(s->id) == node_id)
             return s;
-    return NULL;
+    return nullptr;
 }
 
 /* The subject names no peer, because the other node need not be one of this cluster. */
@@ -26,7 +26,7 @@ static void tell(struct quorum *q, int32_t node_id, const char *finding)
 {
     char where[32], text[320];
     snprintf(where, sizeof(where), "node %d", node_id);
-    if (finding == NULL) {
+    if (finding == nullptr) {
         troubles_clear(q->options.troubles, TROUBLE_CLUSTER, -1, where);
         return;
     }
@@ -40,7 +40,7 @@ void rivals_see(struct quorum *q, int32_t node_id, const char *cluster_id, uint6
     if (!q->raft_running || cluster_id[0] == '\0' || strcmp(cluster_id, q->marker.cluster_id) != 0)
         return;
     tell(q, node_id,
-         restored == q->marker.restored ? NULL
+         restored == q->marker.restored ? nullptr
                                         : "belongs to a second cluster with the same cluster id");
 }
 
@@ -48,13 +48,13 @@ static void answered(void *arg, const struct transport_answer *answer)
 {
     struct quorum *q = arg;
     q->rivals.asks--;
-    if (q->closing || answer == NULL || answer->cluster_id[0] == '\0')
+    if (q->closing || answer == nullptr || answer->cluster_id[0] == '\0')
         return;
     if (answer->status == STATUS_FORMED)
         rivals_see(q, answer->node_id, answer->cluster_id, answer->restored);
     /* Another cluster may have the machine of a former voter. That is no trouble. */
     const struct raft_server *member = member_find(q, answer->node_id);
-    if (strcmp(answer->cluster_id, q->marker.cluster_id) != 0 && member != NULL &&
+    if (strcmp(answer->cluster_id, q->marker.cluster_id) != 0 && member != nullptr &&
         member->role == RAFT_VOTER && member->id != q->marker.raft_id &&
         !members_heard_lately(q, member->id))
         tell(q, answer->node_id, "is a voter here, but has the data of another cluster");
@@ -63,7 +63,7 @@ static void answered(void *arg, const struct transport_answer *answer)
 void rivals_turn(struct quorum *q)
 {
     int64_t now_ms = clock_monotonic_ms();
-    if (q->options.troubles == NULL || !q->ready || !q->formed || q->stopping ||
+    if (q->options.troubles == nullptr || !q->ready || !q->formed || q->stopping ||
         q->rivals.asks > 0 || now_ms - q->rivals.asked_ms < ASK_MS)
         return;
     struct transport_hello hello;
@@ -73,7 +73,7 @@ void rivals_turn(struct quorum *q)
     FOR_EACH (voter, q->options.voters, q->options.voters_count) {
         const struct raft_server *member = member_find(q, voter->node_id);
         if (voter->node_id < 0 || voter->node_id == q->options.node_id ||
-            (member != NULL && members_heard_lately(q, member->id)))
+            (member != nullptr && members_heard_lately(q, member->id)))
             continue;
         q->rivals.asks++;
         transport_ask(q->transport, voter->address, &hello, answered, q);

@@ -38,9 +38,9 @@ static void print_row(sqlite3_stmt *row, bool json, FILE *out)
 /* Runs one statement, and moves *query to the next one. */
 static int print_one(sqlite3 *db, const char **query, bool json, FILE *out)
 {
-    sqlite3_stmt *row = NULL;
+    sqlite3_stmt *row = nullptr;
     int rc = sqlite3_prepare_v2(db, *query, -1, &row, query);
-    if (rc == SQLITE_OK && row == NULL)
+    if (rc == SQLITE_OK && row == nullptr)
         return SQLITE_DONE; /* only white space or a comment */
     for (int i = 0; !json && rc == SQLITE_OK && i < sqlite3_column_count(row); i++)
         fprintf(out, "%s%s", sqlite3_column_name(row, i),
@@ -75,13 +75,14 @@ static int print_all(sqlite3 *db, const char *query, bool json, FILE *out)
  * `less`. */
 static int copy_read(const char *path, unsigned char **bytes, int64_t *size)
 {
-    sqlite3 *file = NULL;
-    *bytes = NULL;
-    int rc = sqlite3_open_v2(path, &file, SQLITE_OPEN_READONLY, NULL);
+    sqlite3 *file = nullptr;
+    *bytes = nullptr;
+    int rc = sqlite3_open_v2(path, &file, SQLITE_OPEN_READONLY, nullptr);
     if (rc == SQLITE_OK)
         rc = sqlite3_busy_timeout(file, 5000);
     if (rc == SQLITE_OK)
-        rc = sqlite3_exec(file, "BEGIN; SELECT count(*) FROM sqlite_schema", NULL, NULL, NULL);
+        rc = sqlite3_exec(file, "BEGIN; SELECT count(*) FROM sqlite_schema", nullptr, nullptr,
+                          nullptr);
     if (rc == SQLITE_OK)
         rc = database_copy(file, bytes, size);
     sqlite3_close(file);
@@ -106,9 +107,9 @@ static int secrets_erase(sqlite3 *copy)
         char sql[128];
         snprintf(sql, sizeof(sql), "UPDATE %s SET %s = zeroblob(length(%s))", table, column,
                  column);
-        if (sqlite3_table_column_metadata(copy, "main", table, column, NULL, NULL, NULL, NULL,
-                                          NULL) != SQLITE_ERROR)
-            rc = sqlite3_exec(copy, sql, NULL, NULL, NULL);
+        if (sqlite3_table_column_metadata(copy, "main", table, column, nullptr, nullptr, nullptr,
+                                          nullptr, nullptr) != SQLITE_ERROR)
+            rc = sqlite3_exec(copy, sql, nullptr, nullptr, nullptr);
     }
     return rc;
 }
@@ -116,7 +117,7 @@ static int secrets_erase(sqlite3 *copy)
 static int copy_open(const char *path, sqlite3 **copy, unsigned char **bytes)
 {
     int64_t size = 0;
-    *copy = NULL;
+    *copy = nullptr;
     if (copy_read(path, bytes, &size) < 0)
         return -ENOENT;
     int rc = sqlite3_open(":memory:", copy);
@@ -160,7 +161,7 @@ static unsigned char *events_attach(sqlite3 *db, const char *quorum_dir)
     snprintf(path, sizeof(path), "%s/" EVENTS_FILE, quorum_dir);
     (void)sqlite3_limit(db, SQLITE_LIMIT_ATTACHED, 1);
     if (copy_read(path, &bytes, &size) == 0 &&
-        sqlite3_exec(db, "ATTACH ':memory:' AS node", NULL, NULL, NULL) == SQLITE_OK)
+        sqlite3_exec(db, "ATTACH ':memory:' AS node", nullptr, nullptr, nullptr) == SQLITE_OK)
         (void)sqlite3_deserialize(db, "node", bytes, size, size, SQLITE_DESERIALIZE_READONLY);
     (void)sqlite3_limit(db, SQLITE_LIMIT_ATTACHED, 0);
     return bytes;
@@ -174,12 +175,12 @@ int sql_run(const char *quorum_dir, const char *query, bool json, FILE *out)
     sqlite3 *db;
     unsigned char *bytes;
     int result = copy_open(path, &db, &bytes);
-    const char *lacks = result == 0 ? check_database(quorum_dir, db) : NULL;
-    if (lacks != NULL)
+    const char *lacks = result == 0 ? check_database(quorum_dir, db) : nullptr;
+    if (lacks != nullptr)
         fprintf(stderr, "millrace: the result is incomplete: %s\n", lacks);
     unsigned char *events =
-        result == 0 && strcasestr(query, "events") ? events_attach(db, quorum_dir) : NULL;
-    if (result == 0 && sqlite3_set_authorizer(db, hide_secrets, NULL) != SQLITE_OK)
+        result == 0 && strcasestr(query, "events") ? events_attach(db, quorum_dir) : nullptr;
+    if (result == 0 && sqlite3_set_authorizer(db, hide_secrets, nullptr) != SQLITE_OK)
         result = -EIO;
     if (result == 0)
         result = print_all(db, query, json, out);

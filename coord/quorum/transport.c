@@ -57,17 +57,17 @@ int transport_encrypt(struct transport *t, int fd, bool accepted)
 uv_stream_t *transport_stream(struct transport *t, int fd, bool local)
 {
     union uv_any_handle *handle = raft_malloc(sizeof(*handle));
-    CHECK(handle != NULL);
+    CHECK(handle != nullptr);
     int rv = local ? uv_pipe_init(t->loop, &handle->pipe, 0) : uv_tcp_init(t->loop, &handle->tcp);
     if (rv != 0) {
         raft_free(handle);
-        return NULL;
+        return nullptr;
     }
     rv = local ? uv_pipe_open(&handle->pipe, fd) : uv_tcp_open(&handle->tcp, fd);
     if (rv == 0)
         return &handle->stream;
     uv_close(&handle->handle, (uv_close_cb)raft_free);
-    return NULL;
+    return nullptr;
 }
 
 /* --- Functions for libraft --- */
@@ -99,7 +99,7 @@ static void raft_side_closed(uv_timer_t *timer)
 static void raft_side_close(struct raft_uv_transport *raft, raft_uv_transport_close_cb cb)
 {
     struct transport *t = raft->impl;
-    t->accept_cb = NULL;
+    t->accept_cb = nullptr;
     t->raft_close_cb = cb;
     uv_timer_stop(&t->greeter);
     outgoing_abort(t, false);
@@ -116,7 +116,7 @@ struct raft_uv_transport *transport_raft(struct transport *t)
 int transport_open(uv_loop_t *loop, const char *bind_address, int connect_timeout_ms,
                    const struct transport_callbacks *callbacks, struct transport **out)
 {
-    *out = NULL;
+    *out = nullptr;
     struct address a;
     struct listening sockets;
     int err = address_split(bind_address, &a) ? addresses_listen(a.host, a.port, 128, &sockets)
@@ -131,7 +131,7 @@ int transport_open(uv_loop_t *loop, const char *bind_address, int connect_timeou
     t->callbacks = *callbacks;
     t->timeout_ms = connect_timeout_ms;
     t->sockets = sockets;
-    t->hosts = callbacks->hosts != NULL ? callbacks->hosts : hosts_new();
+    t->hosts = callbacks->hosts != nullptr ? callbacks->hosts : hosts_new();
     hosts_report_to(t->hosts, callbacks->troubles);
     list_init(&t->incoming);
     list_init(&t->outgoing);
@@ -158,9 +158,9 @@ int transport_open(uv_loop_t *loop, const char *bind_address, int connect_timeou
 void transport_closed_maybe(struct transport *t)
 {
     if (t->closing && t->handles == 0 && t->incoming_count == 0 && list_is_empty(&t->outgoing) &&
-        t->closed != NULL) {
+        t->closed != nullptr) {
         void (*closed)(void *) = t->closed;
-        t->closed = NULL;
+        t->closed = nullptr;
         closed(t->closed_arg);
     }
 }
@@ -188,10 +188,10 @@ void transport_close(struct transport *t, void (*closed)(void *arg), void *arg)
 
 void transport_free(struct transport *t)
 {
-    if (t == NULL)
+    if (t == nullptr)
         return;
     addresses_listen_close(&t->sockets);
-    if (t->callbacks.hosts == NULL)
+    if (t->callbacks.hosts == nullptr)
         hosts_free(t->hosts);
     FOR_EACH (g, t->greeted.items, t->greeted.count)
         free(*g);

@@ -81,7 +81,7 @@ static void give_to_raft(struct incoming *in)
 {
     struct transport *t = in->t;
     uv_stream_t *stream = transport_stream(t, in->fd, in->secure);
-    if (stream == NULL) {
+    if (stream == nullptr) {
         close(in->fd);
         return;
     }
@@ -104,9 +104,9 @@ static void incoming_closed(uv_handle_t *handle)
 {
     struct incoming *in = handle->data;
     struct transport *t = in->t;
-    if (in->fate == INCOMING_ADOPT && !t->closing && t->callbacks.adopt != NULL)
+    if (in->fate == INCOMING_ADOPT && !t->closing && t->callbacks.adopt != nullptr)
         t->callbacks.adopt(t->callbacks.arg, in->fd);
-    else if (in->fate == INCOMING_RAFT && !t->closing && t->accept_cb != NULL)
+    else if (in->fate == INCOMING_RAFT && !t->closing && t->accept_cb != nullptr)
         give_to_raft(in);
     else if (in->fate == INCOMING_ENCRYPT && !t->closing)
         encrypt(in);
@@ -145,7 +145,8 @@ static void peer_text(int fd, char host[NI_MAXHOST])
     if (getpeername(fd, (struct sockaddr *)&peer, &size) != 0)
         return;
     addresses_unmap(&peer);
-    getnameinfo((struct sockaddr *)&peer, sizeof(peer), host, NI_MAXHOST, NULL, 0, NI_NUMERICHOST);
+    getnameinfo((struct sockaddr *)&peer, sizeof(peer), host, NI_MAXHOST, nullptr, 0,
+                NI_NUMERICHOST);
 }
 
 static void answer(struct incoming *in)
@@ -194,13 +195,13 @@ static void hello_received(struct incoming *in)
         return;
     }
     address_complete(in);
-    if (t->accept_cb != NULL)
+    if (t->accept_cb != nullptr)
         greetings_heard(t, &in->hello, in->peer);
     if (in->hello.kind != TRANSPORT_RAFT) {
         answer(in);
         return;
     }
-    bool admitted = t->accept_cb != NULL && t->callbacks.admit(t->callbacks.arg, &in->hello);
+    bool admitted = t->accept_cb != nullptr && t->callbacks.admit(t->callbacks.arg, &in->hello);
     incoming_end(in, admitted ? INCOMING_RAFT : INCOMING_DROP);
 }
 
@@ -250,9 +251,9 @@ static void look_at_start(struct incoming *in, int status)
         return;
     }
     set_low_water(in->fd, 1);
-    if (t->callbacks.encrypt != NULL && start[0] == TLS_HANDSHAKE) {
+    if (t->callbacks.encrypt != nullptr && start[0] == TLS_HANDSHAKE) {
         incoming_end(in, INCOMING_ENCRYPT);
-    } else if (t->callbacks.encrypt != NULL && !t->callbacks.plaintext) {
+    } else if (t->callbacks.encrypt != nullptr && !t->callbacks.plaintext) {
         if (log_is_due(&t->logged_ms.without_tls))
             LOG_WARN("quorum connection refused", "peer=%s reason=\"it does not use TLS\"",
                      in->peer);
@@ -328,7 +329,7 @@ void transport_acceptable(uv_poll_t *handle, int status, int events)
     struct transport *t = handle->data;
     thread_assert(&QUORUM);
     for (int i = 0; i < 16; i++) {
-        int fd = accept4(t->sockets.fds[handle - t->listeners], NULL, NULL,
+        int fd = accept4(t->sockets.fds[handle - t->listeners], nullptr, nullptr,
                          SOCK_NONBLOCK | SOCK_CLOEXEC);
         if (fd >= 0 && t->incoming_count >= INCOMING_MAX) {
             close(fd);

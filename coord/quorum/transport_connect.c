@@ -68,12 +68,12 @@ static void report(struct outgoing *out)
 {
     struct transport *t = out->t;
     list_remove(&out->link);
-    t->ask_error = out->error != NULL ? out->error : "it does not answer";
-    if (out->req != NULL) {
+    t->ask_error = out->error != nullptr ? out->error : "it does not answer";
+    if (out->req != nullptr) {
         greetings_hurry(t, out->hello.to);
-        out->req_cb(out->req, NULL, out->canceled ? RAFT_CANCELED : RAFT_NOCONNECTION);
+        out->req_cb(out->req, nullptr, out->canceled ? RAFT_CANCELED : RAFT_NOCONNECTION);
     } else {
-        out->done(out->arg, out->answered ? &out->answer : NULL);
+        out->done(out->arg, out->answered ? &out->answer : nullptr);
     }
     outgoing_free(out);
     transport_closed_maybe(t);
@@ -92,7 +92,7 @@ static void stream_closed(uv_handle_t *handle)
 {
     struct outgoing *out = handle->data;
     raft_free(out->stream);
-    out->stream = NULL;
+    out->stream = nullptr;
     out->closing = false;
     if (!connect_next(out))
         report(out);
@@ -114,7 +114,8 @@ static void resolving_closed(uv_handle_t *handle)
     out->resolving = false;
     if (out->addresses.count == 0 &&
         !hosts_find(out->t->hosts, out->host, out->port, &out->addresses))
-        out->error = out->wait.error != NULL ? out->wait.error : "the name server does not answer";
+        out->error =
+            out->wait.error != nullptr ? out->wait.error : "the name server does not answer";
     if (!connect_next(out))
         report(out);
 }
@@ -185,7 +186,7 @@ static void say_hello(struct outgoing *out)
     buffer_deinit(&bytes);
     if (!sent)
         outgoing_end(out);
-    else if (out->req != NULL)
+    else if (out->req != nullptr)
         give_to_raft(out);
     else if (uv_read_start(out->stream, answer_buffer, answer_read) != 0)
         outgoing_end(out);
@@ -235,8 +236,8 @@ static void encrypt(struct outgoing *out)
     uv_handle_t *tcp = (uv_handle_t *)out->stream;
     int copy = uv_fileno(tcp, &fd) == 0 ? fcntl(fd, F_DUPFD_CLOEXEC, 0) : -1;
     int own = copy >= 0 ? transport_encrypt(out->t, copy, false) : -1;
-    uv_stream_t *plain = own >= 0 ? transport_stream(out->t, own, true) : NULL;
-    if (plain == NULL) {
+    uv_stream_t *plain = own >= 0 ? transport_stream(out->t, own, true) : nullptr;
+    if (plain == nullptr) {
         if (own >= 0)
             close(own);
         outgoing_end(out);
@@ -274,12 +275,12 @@ static void on_connected(uv_connect_t *connect, int status)
         stream_close(out);
         return;
     }
-    out->error = NULL;
+    out->error = nullptr;
     out->trip_us = handshake_us(out->stream);
     remember(out, out->tried - 1);
     out->connecting = false;
     out->deadline_ms = clock_monotonic_ms() + out->t->timeout_ms;
-    if (out->t->callbacks.encrypt != NULL && out->without_tls != out->tried)
+    if (out->t->callbacks.encrypt != nullptr && out->without_tls != out->tried)
         encrypt(out);
     else
         say_hello(out);
@@ -300,12 +301,12 @@ static void tune(struct outgoing *out, uv_tcp_t *tcp)
 /* Begins to connect to the next address. Returns false when there is none. */
 static bool connect_next(struct outgoing *out)
 {
-    int share = out->req != NULL ? CONNECTS_PER_TIMEOUT : out->addresses.count;
+    int share = out->req != nullptr ? CONNECTS_PER_TIMEOUT : out->addresses.count;
     while (!out->ended && out->tried < out->addresses.count) {
         const struct sockaddr *address =
             (const struct sockaddr *)&out->addresses.items[out->tried++];
         uv_tcp_t *tcp = raft_malloc(sizeof(*tcp));
-        CHECK(tcp != NULL);
+        CHECK(tcp != nullptr);
         int rv = uv_tcp_init_ex(out->t->loop, tcp, address->sa_family);
         if (rv != 0) {
             out->error = uv_strerror(rv);
@@ -400,7 +401,7 @@ void transport_ask(struct transport *t, const char *address, const struct transp
     if (outgoing_start(out, address) != 0) {
         LOG_WARN("cannot ask a node of the quorum", "address=%s reason=\"bad address\"", address);
         t->ask_error = "bad address";
-        done(arg, NULL);
+        done(arg, nullptr);
         outgoing_free(out);
     }
 }
@@ -423,7 +424,7 @@ void outgoing_sweep(struct transport *t, int64_t now_ms)
 void outgoing_abort(struct transport *t, bool all)
 {
     LIST_FOR_EACH (out, &t->outgoing, struct outgoing, link) {
-        if (all || out->req != NULL) {
+        if (all || out->req != nullptr) {
             out->canceled = true;
             outgoing_end(out);
         }
@@ -433,7 +434,7 @@ void outgoing_abort(struct transport *t, bool all)
 bool outgoing_has_raft(const struct transport *t)
 {
     LIST_FOR_EACH (out, &t->outgoing, struct outgoing, link) {
-        if (out->req != NULL)
+        if (out->req != nullptr)
             return true;
     }
     return false;

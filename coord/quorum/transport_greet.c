@@ -40,7 +40,7 @@ static struct greeted *greeted_find(const struct transport *t, raft_id id)
     FOR_EACH (g, t->greeted.items, t->greeted.count)
         if ((*g)->id == id)
             return *g;
-    return NULL;
+    return nullptr;
 }
 
 static void ask(struct greeted *g, const char *address, transport_ask_done *done)
@@ -65,16 +65,16 @@ static bool is_other_cluster(const struct transport *t, const char *cluster_id)
 /* Returns NULL if the member itself has answered. */
 static const char *answer_error(const struct greeted *g, const struct transport_answer *answer)
 {
-    if (answer == NULL)
+    if (answer == nullptr)
         return transport_ask_error(g->t);
     if (is_other_cluster(g->t, answer->cluster_id))
         return "a node of another cluster answers there";
-    return answer->node_id != raft_id_node(g->id) ? "another node answers there" : NULL;
+    return answer->node_id != raft_id_node(g->id) ? "another node answers there" : nullptr;
 }
 
 static void trouble_clear(const struct greeted *g)
 {
-    troubles_clear(g->t->callbacks.troubles, TROUBLE_CONTROLLER_PORT, raft_id_node(g->id), NULL);
+    troubles_clear(g->t->callbacks.troubles, TROUBLE_CONTROLLER_PORT, raft_id_node(g->id), nullptr);
 }
 
 static void answered_elsewhere(void *arg, const struct transport_answer *answer)
@@ -83,8 +83,8 @@ static void answered_elsewhere(void *arg, const struct transport_answer *answer)
     g->asking = false;
     if (g->t->closing)
         return;
-    bool there = answer_error(g, answer) == NULL;
-    hosts_learn(g->t->hosts, g->at.host, there ? g->tried : NULL);
+    bool there = answer_error(g, answer) == nullptr;
+    hosts_learn(g->t->hosts, g->at.host, there ? g->tried : nullptr);
     if (!there)
         return;
     trouble_clear(g);
@@ -109,8 +109,8 @@ static void answered(void *arg, const struct transport_answer *answer)
     if (g->t->closing)
         return;
     const char *error = answer_error(g, answer);
-    g->t->callbacks.greeted(g->t->callbacks.arg, g->id, error == NULL ? answer : NULL);
-    if (error == NULL) {
+    g->t->callbacks.greeted(g->t->callbacks.arg, g->id, error == nullptr ? answer : nullptr);
+    if (error == nullptr) {
         trouble_clear(g);
         return;
     }
@@ -139,7 +139,7 @@ static void greet_if_due(struct greeted *g)
 static void member_take(struct transport *t, const struct transport_member *m)
 {
     struct greeted *g = greeted_find(t, m->id);
-    if (g == NULL) {
+    if (g == nullptr) {
         g = mem_alloc(sizeof(*g));
         *g = (struct greeted){.t = t, .id = m->id};
         vec_push(&t->greeted, g);
@@ -163,7 +163,7 @@ static void members_take(struct transport *t)
         struct greeted *g = t->greeted.items[i];
         if (g->listed || g->asking)
             continue;
-        hosts_learn(t->hosts, g->at.host, NULL);
+        hosts_learn(t->hosts, g->at.host, nullptr);
         trouble_clear(g);
         vec_remove(&t->greeted, i);
         free(g);
@@ -190,10 +190,10 @@ void greetings_heard(struct transport *t, const struct transport_hello *hello, c
 {
     if (is_other_cluster(t, hello->cluster_id) || raft_id_node(hello->from) != hello->node_id)
         return;
-    if (greeted_find(t, hello->from) == NULL)
+    if (greeted_find(t, hello->from) == nullptr)
         members_take(t);
     struct greeted *g = greeted_find(t, hello->from);
-    if (g == NULL || strlen(ip) >= sizeof(g->heard))
+    if (g == nullptr || strlen(ip) >= sizeof(g->heard))
         return;
     if (strcmp(g->heard, ip) != 0)
         g->due_ms = 0;
@@ -208,6 +208,6 @@ void greetings_heard(struct transport *t, const struct transport_hello *hello, c
 void greetings_hurry(struct transport *t, raft_id id)
 {
     struct greeted *g = greeted_find(t, id);
-    if (g != NULL)
+    if (g != nullptr)
         g->due_ms = 0;
 }

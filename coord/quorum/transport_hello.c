@@ -52,7 +52,7 @@ int hello_decode(struct slice body, struct transport_hello *out)
 {
     struct wire_reader r;
     *out = (struct transport_hello){0};
-    wire_reader_init(&r, body, NULL);
+    wire_reader_init(&r, body, nullptr);
     out->kind = wire_get_i8(&r);
     out->node_id = wire_get_i32(&r);
     out->from = (raft_id)wire_get_i64(&r);
@@ -82,7 +82,7 @@ int answer_decode(struct slice body, struct transport_answer *out)
 {
     struct wire_reader r;
     *out = (struct transport_answer){0};
-    wire_reader_init(&r, body, NULL);
+    wire_reader_init(&r, body, nullptr);
     out->status = wire_get_i8(&r);
     out->node_id = wire_get_i32(&r);
     out->leader_id = wire_get_i32(&r);

@@ -24,7 +24,7 @@ void arena_init(struct arena *a, size_t limit_bytes)
 void arena_deinit(struct arena *a)
 {
     struct arena_block *block = a->head;
-    while (block != NULL) {
+    while (block != nullptr) {
         struct arena_block *next = block->next;
         free(block);
         block = next;
@@ -42,7 +42,7 @@ static struct arena_block *block_add(struct arena *a, size_t need)
     block->size = size;
     block->used = 0;
     /* A block for one large piece is full. It goes behind the first block, which still has room. */
-    if (own && a->head != NULL) {
+    if (own && a->head != nullptr) {
         block->next = a->head->next;
         a->head->next = block;
     } else {
@@ -55,12 +55,12 @@ static struct arena_block *block_add(struct arena *a, size_t need)
 void *arena_alloc(struct arena *a, size_t size)
 {
     if (size > SIZE_MAX / 2)
-        return NULL;
+        return nullptr;
     size_t need = (size + ARENA_ALIGN - 1) & ~(size_t)(ARENA_ALIGN - 1);
     if (a->limit_bytes != 0 && need > a->limit_bytes - MIN(a->limit_bytes, a->used_bytes))
-        return NULL;
+        return nullptr;
     struct arena_block *block = a->head;
-    if (block == NULL || block->size - block->used < need)
+    if (block == nullptr || block->size - block->used < need)
         block = block_add(a, need);
     void *memory = block->bytes + block->used;
     block->used += need;
@@ -72,7 +72,7 @@ void *arena_alloc_array(struct arena *a, size_t count, size_t item_size)
 {
     size_t size;
     if (__builtin_mul_overflow(count, item_size, &size))
-        return NULL;
+        return nullptr;
     return arena_alloc(a, size);
 }
 
@@ -82,7 +82,7 @@ void *arena_need(struct arena *a, size_t size)
     a->limit_bytes = 0; /* the limit is for what a peer requests, not for answers */
     void *memory = arena_alloc(a, size);
     a->limit_bytes = limit;
-    CHECK(memory != NULL);
+    CHECK(memory != nullptr);
     return memory;
 }
 
@@ -105,7 +105,7 @@ struct slice arena_printf(struct arena *a, const char *fmt, ...)
     va_list args, again;
     va_start(args, fmt);
     va_copy(again, args);
-    int size = vsnprintf(NULL, 0, fmt, args);
+    int size = vsnprintf(nullptr, 0, fmt, args);
     va_end(args);
     CHECK(size >= 0);
     char *text = arena_need(a, (size_t)size + 1);

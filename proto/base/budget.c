@@ -79,9 +79,9 @@ static void book(struct budget *b, struct charge *c, struct account *to, size_t 
     b->used += amount - c->amount;
     if (amount > 0)
         to->held += amount;
-    if (from != NULL && (from->held -= c->amount) == 0)
+    if (from != nullptr && (from->held -= c->amount) == 0)
         free(map_remove(&b->accounts, slice_of(from->name, from->name_size)));
-    *c = (struct charge){amount > 0 ? to : NULL, amount};
+    *c = (struct charge){amount > 0 ? to : nullptr, amount};
 }
 
 enum change { CHANGE_SET, CHANGE_OPTIONAL, CHANGE_FORCE, CHANGE_ADD };
@@ -89,18 +89,18 @@ enum change { CHANGE_SET, CHANGE_OPTIONAL, CHANGE_FORCE, CHANGE_ADD };
 static bool change(struct charge *c, struct payer payer, size_t amount, enum change how)
 {
     struct budget *b = payer.budget;
-    if (b == NULL)
+    if (b == nullptr)
         return true;
     mutex_lock(&b->lock);
     struct account *a = map_find(&b->accounts, payer.name);
     amount += how == CHANGE_ADD ? c->amount : 0;
-    size_t before = a != NULL ? a->held : 0;
+    size_t before = a != nullptr ? a->held : 0;
     size_t held = before + amount - (c->account == a ? c->amount : 0);
     size_t used = b->used + amount - c->amount;
     size_t most = how == CHANGE_OPTIONAL ? b->most / 2 : b->most;
     bool fits = how == CHANGE_FORCE || held <= before || used + held <= most;
     if (fits)
-        book(b, c, a != NULL || amount == 0 ? a : account_new(b, payer.name), amount);
+        book(b, c, a != nullptr || amount == 0 ? a : account_new(b, payer.name), amount);
     int64_t refusals = b->refusals += !fits;
     bool logs = !fits && clock_monotonic_ms() >= b->log_after_ms;
     if (logs)
@@ -135,7 +135,7 @@ bool charge_add(struct charge *c, struct payer payer, size_t more)
 
 void charge_correct(struct charge *c, size_t amount)
 {
-    if (c->account == NULL || c->amount == amount)
+    if (c->account == nullptr || c->amount == amount)
         return;
     struct budget *b = c->account->budget;
     mutex_lock(&b->lock);

@@ -46,7 +46,7 @@ void buffer_printf(struct buffer *b, const char *fmt, ...)
     va_list args, again;
     va_start(args, fmt);
     va_copy(again, args);
-    int size = vsnprintf(NULL, 0, fmt, args);
+    int size = vsnprintf(nullptr, 0, fmt, args);
     va_end(args);
     CHECK(size >= 0);
     vsnprintf((char *)buffer_reserve(b, (size_t)size + 1), (size_t)size + 1, fmt, again);

@@ -16,21 +16,21 @@ void check_failed(const char *condition, const char *file, int line)
 void *mem_alloc(size_t size)
 {
     void *memory = malloc(size ? size : 1);
-    CHECK(memory != NULL);
+    CHECK(memory != nullptr);
     return memory;
 }
 
 void *mem_zalloc(size_t size)
 {
     void *memory = calloc(1, size ? size : 1);
-    CHECK(memory != NULL);
+    CHECK(memory != nullptr);
     return memory;
 }
 
 void *mem_realloc(void *old, size_t size)
 {
     void *memory = realloc(old, size ? size : 1);
-    CHECK(memory != NULL);
+    CHECK(memory != nullptr);
     return memory;
 }
 

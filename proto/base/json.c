@@ -42,8 +42,8 @@ void json_bool(struct buffer *b, bool value)
 static void escape(struct buffer *b, uint8_t c)
 {
     static const char NAMED[] = "\"\\\b\f\n\r\t", NAMES[] = "\"\\bfnrt";
-    const char *named = c != 0 ? strchr(NAMED, c) : NULL;
-    if (named != NULL)
+    const char *named = c != 0 ? strchr(NAMED, c) : nullptr;
+    if (named != nullptr)
         buffer_printf(b, "\\%c", NAMES[named - NAMED]);
     else
         buffer_printf(b, "\\u%04X", c);
@@ -111,7 +111,7 @@ void json_key_number(struct buffer *b, const char *key, int64_t value)
 size_t json_count(const struct json *value)
 {
     size_t count = 0;
-    for (const struct json *at = value->first; at != NULL; at = at->next)
+    for (const struct json *at = value->first; at != nullptr; at = at->next)
         count++;
     return count;
 }
@@ -126,7 +126,7 @@ const struct json **json_items(const struct json *value, bool sorted)
 {
     const struct json **items = mem_zalloc((json_count(value) + 1) * sizeof(*items));
     size_t count = 0;
-    for (const struct json *at = value->first; at != NULL; at = at->next)
+    for (const struct json *at = value->first; at != nullptr; at = at->next)
         items[count++] = at;
     if (sorted && value->kind == JSON_MAP)
         qsort(items, count, sizeof(*items), by_key);
@@ -139,7 +139,7 @@ void json_write(struct buffer *b, const struct json *value, bool sorted)
     if (map || value->kind == JSON_LIST) {
         const struct json **items = json_items(value, sorted);
         json_open(b, map ? '{' : '[');
-        for (const struct json **at = items; *at != NULL; at++) {
+        for (const struct json **at = items; *at != nullptr; at++) {
             if (map)
                 json_key_slice(b, (*at)->key);
             json_write(b, *at, sorted);
@@ -168,7 +168,7 @@ struct reader {
 
 static void skip_blanks(struct reader *r)
 {
-    while (r->at < r->end && memchr(" \t\r\n", *r->at, 4) != NULL)
+    while (r->at < r->end && memchr(" \t\r\n", *r->at, 4) != nullptr)
         r->at++;
 }
 
@@ -189,7 +189,7 @@ static int hexadecimal(struct reader *r, uint32_t *out)
             return -EINVAL;
         digits[i] = (char)*r->at++;
     }
-    *out = (uint32_t)strtoul(digits, NULL, 16);
+    *out = (uint32_t)strtoul(digits, nullptr, 16);
     return 0;
 }
 
@@ -197,9 +197,9 @@ static int read_escape(struct reader *r, struct buffer *out)
 {
     static const char NAMES[] = "\"\\/bfnrt", NAMED[] = "\"\\/\b\f\n\r\t";
     uint8_t c = r->at < r->end ? *r->at++ : 0;
-    const char *name = c != 0 ? strchr(NAMES, c) : NULL;
+    const char *name = c != 0 ? strchr(NAMES, c) : nullptr;
     uint32_t character, low;
-    if (name != NULL) {
+    if (name != nullptr) {
         buffer_append(out, &NAMED[name - NAMES], 1);
         return 0;
     }
@@ -237,7 +237,7 @@ static int read_string(struct reader *r, struct slice *out)
         buffer_append_slice(&r->unescaped, *out);
         *out = buffer_slice(&r->unescaped);
     }
-    if (r->arena != NULL)
+    if (r->arena != nullptr)
         *out = arena_copy(r->arena, *out);
     return r->is_strict && !utf8_is_valid(*out) ? -EINVAL : 0;
 }
@@ -281,7 +281,7 @@ static int read_items(struct reader *r, int depth, bool map, struct json **to)
         if (map && !take(r, ":"))
             return -EINVAL;
         struct json *value = read_value(r, depth + 1);
-        if (value == NULL)
+        if (value == nullptr)
             return -EINVAL;
         value->key = key;
         *to = value;
@@ -298,8 +298,8 @@ static struct json *read_value(struct reader *r, int depth)
 {
     struct json *out = r->only ?: arena_alloc(r->arena, sizeof(*out));
     skip_blanks(r);
-    if (out == NULL || depth > r->depth_max || r->at == r->end)
-        return NULL;
+    if (out == nullptr || depth > r->depth_max || r->at == r->end)
+        return nullptr;
     bool map = *r->at == '{';
     if (take(r, "null")) {
         out->kind = JSON_NULL;
@@ -309,17 +309,17 @@ static struct json *read_value(struct reader *r, int depth)
         out->kind = JSON_FALSE;
     } else if (*r->at == '"') {
         out->kind = JSON_STRING;
-        return read_string(r, &out->text) == 0 ? out : NULL;
+        return read_string(r, &out->text) == 0 ? out : nullptr;
     } else if (take(r, "{") || take(r, "[")) {
         out->kind = map ? JSON_MAP : JSON_LIST;
-        return read_items(r, depth, map, &out->first) == 0 ? out : NULL;
+        return read_items(r, depth, map, &out->first) == 0 ? out : nullptr;
     } else {
         const uint8_t *from = r->at;
-        while (r->at < r->end && strchr("+-.0123456789eE", *r->at) != NULL && *r->at != 0)
+        while (r->at < r->end && strchr("+-.0123456789eE", *r->at) != nullptr && *r->at != 0)
             r->at++;
         out->kind = JSON_NUMBER;
         out->text = slice_of(from, (size_t)(r->at - from));
-        return (r->is_strict ? is_strict_number(out->text) : out->text.size > 0) ? out : NULL;
+        return (r->is_strict ? is_strict_number(out->text) : out->text.size > 0) ? out : nullptr;
     }
     return out;
 }
@@ -329,11 +329,11 @@ static struct json *read_whole(struct reader r, struct slice text, size_t *stop)
     r.at = text.data;
     r.end = text.data + text.size;
     struct json *out = read_value(&r, 0);
-    if (out != NULL)
+    if (out != nullptr)
         skip_blanks(&r);
     buffer_deinit(&r.unescaped);
     *stop = (size_t)(r.at - text.data);
-    return r.at == r.end ? out : NULL;
+    return r.at == r.end ? out : nullptr;
 }
 
 struct json *json_read_until(struct arena *arena, struct slice text, size_t *stop)
@@ -350,7 +350,7 @@ struct json *json_read_strict(struct arena *arena, struct slice text, int depth_
 bool json_is_valid(struct slice text, int depth_max, size_t *stop)
 {
     struct reader r = {.depth_max = depth_max, .is_strict = true, .only = &(struct json){0}};
-    return read_whole(r, text, stop) != NULL;
+    return read_whole(r, text, stop) != nullptr;
 }
 
 struct json *json_read(struct arena *arena, struct slice text)
@@ -360,8 +360,8 @@ struct json *json_read(struct arena *arena, struct slice text)
 
 const struct json *json_get(const struct json *map, const char *key)
 {
-    const struct json *at = map->kind == JSON_MAP ? map->first : NULL;
-    while (at != NULL && !slice_equals_text(at->key, key))
+    const struct json *at = map->kind == JSON_MAP ? map->first : nullptr;
+    while (at != nullptr && !slice_equals_text(at->key, key))
         at = at->next;
     return at;
 }

@@ -52,11 +52,11 @@ static void write_by_trying(struct buffer *b, double value, bool is_float)
     char text[32];
     for (int digits = is_float ? FLT_DIG : DBL_DIG; digits <= DBL_DECIMAL_DIG; digits++) {
         snprintf(text, sizeof(text), "%.*g", digits, value);
-        if ((is_float ? strtof(text, NULL) : strtod(text, NULL)) == value)
+        if ((is_float ? strtof(text, nullptr) : strtod(text, nullptr)) == value)
             break;
     }
     json_raw(b, slice_from_text(text));
-    if (strpbrk(text, ".e") == NULL)
+    if (strpbrk(text, ".e") == nullptr)
         buffer_append(b, ".0", 2);
 }
 

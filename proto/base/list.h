@@ -25,7 +25,7 @@ static inline bool list_is_empty(const struct list *head)
 
 static inline bool list_is_linked(const struct list *node)
 {
-    return node->next != NULL;
+    return node->next != nullptr;
 }
 
 static inline void list_insert_before(struct list *at, struct list *node)
@@ -49,18 +49,18 @@ static inline void list_push_front(struct list *head, struct list *node)
 /* Does nothing if the node is in no list. */
 static inline void list_remove(struct list *node)
 {
-    if (node->next == NULL)
+    if (node->next == nullptr)
         return;
     node->prev->next = node->next;
     node->next->prev = node->prev;
-    node->prev = node->next = NULL;
+    node->prev = node->next = nullptr;
 }
 
 static inline struct list *list_pop_front(struct list *head)
 {
     struct list *node = head->next;
     if (node == head)
-        return NULL;
+        return nullptr;
     list_remove(node);
     return node;
 }
@@ -69,7 +69,7 @@ static inline struct list *list_pop_front(struct list *head)
 static inline void list_splice(struct list *to, struct list *from)
 {
     struct list *node;
-    while ((node = list_pop_front(from)) != NULL)
+    while ((node = list_pop_front(from)) != nullptr)
         list_push_back(to, node);
 }
 

@@ -67,7 +67,7 @@ static void put_quoted(struct line *l, const char *text, size_t size)
 static bool is_plain(const char *text, size_t size)
 {
     for (size_t i = 0; i < size; i++)
-        if (text[i] <= ' ' || text[i] > '~' || strchr("\"=\\", text[i]) != NULL)
+        if (text[i] <= ' ' || text[i] > '~' || strchr("\"=\\", text[i]) != nullptr)
             return false;
     return size > 0;
 }
@@ -110,8 +110,8 @@ static bool needs_escape(const char *text, size_t size)
 static bool could_make_field(const char *value, size_t size)
 {
     const char *blank = memchr(value, ' ', size);
-    return memchr(value, '"', size) != NULL ||
-           (blank != NULL && memchr(blank, '=', size - (size_t)(blank - value)) != NULL);
+    return memchr(value, '"', size) != nullptr ||
+           (blank != nullptr && memchr(blank, '=', size - (size_t)(blank - value)) != nullptr);
 }
 
 static void put_shown(struct line *l, const char *text, size_t size, bool quoted)
@@ -161,7 +161,7 @@ static size_t length_of(const char *fmt, size_t size, va_list args)
     va_copy(copy, args);
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wformat-nonliteral"
-    int length = vsnprintf(NULL, 0, part, copy);
+    int length = vsnprintf(nullptr, 0, part, copy);
 #pragma GCC diagnostic pop
     va_end(copy);
     return length > 0 ? (size_t)length : 0;
@@ -174,8 +174,8 @@ static void fact(struct line *l, struct slice format, const char *text, size_t s
     const char *fmt = (const char *)format.data;
     size_t fmt_size = format.size;
     const char *equals = memchr(fmt, '=', fmt_size);
-    size_t key_size = equals != NULL ? (size_t)(equals - fmt) : 0;
-    size_t skipped = equals != NULL ? key_size + 1 : 0;
+    size_t key_size = equals != nullptr ? (size_t)(equals - fmt) : 0;
+    size_t skipped = equals != nullptr ? key_size + 1 : 0;
     bool number = false;
     for (size_t i = 0; i < sizeof(NUMBERS) / sizeof(*NUMBERS); i++)
         number = number || (fmt_size == skipped + strlen(NUMBERS[i]) &&
@@ -190,7 +190,7 @@ static void fact(struct line *l, struct slice format, const char *text, size_t s
     }
     if (l->format == LOG_FORMAT_TEXT)
         text_field(l, fmt, skipped, value, value_size, quoted);
-    else if (equals != NULL)
+    else if (equals != nullptr)
         field(l, fmt, key_size, value, value_size, number);
     else if (value_size > 0)
         field(l, "detail", 6, value, value_size, false);

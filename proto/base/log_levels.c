@@ -60,7 +60,7 @@ void log_file_add(struct log_file *file)
     if (strncmp(file->path, __BASE_FILE__, PREFIX_SIZE) == 0)
         file->path = released_path(file->path + PREFIX_SIZE);
     const char *slash = strrchr(file->path, '/');
-    file->component = slash != NULL ? slash + 1 : file->path;
+    file->component = slash != nullptr ? slash + 1 : file->path;
     file->component_size = (int)strcspn(file->component, ".");
     file->next = files;
     files = file;
@@ -69,9 +69,9 @@ void log_file_add(struct log_file *file)
 static struct logger *logger_get(struct slice name, struct logger *parent)
 {
     struct logger *l = map_find(&loggers, name);
-    if (l == NULL) {
+    if (l == nullptr) {
         l = mem_alloc(sizeof(*l));
-        *l = (struct logger){.parent = parent, .level = parent != NULL ? -1 : LOG_LEVEL_INFO};
+        *l = (struct logger){.parent = parent, .level = parent != nullptr ? -1 : LOG_LEVEL_INFO};
         map_put(&loggers, name, l);
     }
     return l;
@@ -79,9 +79,9 @@ static struct logger *logger_get(struct slice name, struct logger *parent)
 
 static struct logger *folder_of(const struct log_file *file)
 {
-    struct logger *folder = logger_get(LOG_ROOT, NULL);
+    struct logger *folder = logger_get(LOG_ROOT, nullptr);
     char *path = mem_strdup(file->path);
-    for (char *slash; (slash = strchr(path, '/')) != NULL; *slash = '.')
+    for (char *slash; (slash = strchr(path, '/')) != nullptr; *slash = '.')
         folder = logger_get(slice_of(path, (size_t)(slash - path)), folder);
     free(path);
     return folder;
@@ -97,7 +97,7 @@ static enum log_level level_in_force(const struct logger *l)
 /* Files in two folders may have one name. Each of them follows its own folder. */
 static void files_update(void)
 {
-    for (struct log_file *file = files; file != NULL; file = file->next) {
+    for (struct log_file *file = files; file != nullptr; file = file->next) {
         struct logger *folder = folder_of(file);
         const struct logger *own =
             logger_get(slice_of(file->component, (size_t)file->component_size), folder);
@@ -117,13 +117,13 @@ static void loggers_lock(void)
         return;
     files_update();
     for (size_t i = 0; i < ARRAY_COUNT(GONE); i++)
-        logger_get(slice_of(GONE[i], strlen(GONE[i])), logger_get(LOG_ROOT, NULL));
+        logger_get(slice_of(GONE[i], strlen(GONE[i])), logger_get(LOG_ROOT, nullptr));
 }
 
 bool log_levels_has(struct slice name)
 {
     loggers_lock();
-    bool has = map_find(&loggers, name) != NULL;
+    bool has = map_find(&loggers, name) != nullptr;
     pthread_mutex_unlock(&lock);
     return has;
 }
@@ -132,7 +132,7 @@ void log_levels_set(struct slice name, int level)
 {
     loggers_lock();
     struct logger *l = map_find(&loggers, name);
-    if (l != NULL && (level >= 0 || l->parent != NULL))
+    if (l != nullptr && (level >= 0 || l->parent != nullptr))
         l->level = level;
     files_update();
     pthread_mutex_unlock(&lock);

@@ -36,7 +36,7 @@ void log_detect_journal(void)
     const char *stream = getenv("JOURNAL_STREAM");
     struct stat file;
     char own[48];
-    if (stream == NULL || fstat(STDERR_FILENO, &file) != 0)
+    if (stream == nullptr || fstat(STDERR_FILENO, &file) != 0)
         return;
     snprintf(own, sizeof(own), "%ju:%ju", (uintmax_t)file.st_dev, (uintmax_t)file.st_ino);
     atomic_store(&to_journal, strcmp(stream, own) == 0);
@@ -66,7 +66,7 @@ void log_write(enum log_level level, const struct log_file *file, const char *ev
 {
     const struct log_listener *listener = atomic_load(&listener_now);
     va_list args;
-    if (listener != NULL && level > LOG_LEVEL_DEBUG) {
+    if (listener != nullptr && level > LOG_LEVEL_DEBUG) {
         va_start(args, fmt);
         listener->heard(listener->arg, event, fmt, args);
         va_end(args);

@@ -50,7 +50,7 @@ void map_deinit(struct map *m)
 static void slot_insert(struct map *m, uint32_t hash, uint32_t index)
 {
     size_t at = hash & (m->slots_count - 1);
-    while (m->slots[at] != 0 && m->entries[m->slots[at] - 1].key.data != NULL)
+    while (m->slots[at] != 0 && m->entries[m->slots[at] - 1].key.data != nullptr)
         at = (at + 1) & (m->slots_count - 1);
     m->slots[at] = index + 1;
 }
@@ -60,7 +60,7 @@ static void rebuild(struct map *m)
 {
     size_t live = 0;
     for (size_t i = 0; i < m->entries_count; i++)
-        if (m->entries[i].key.data != NULL)
+        if (m->entries[i].key.data != nullptr)
             m->entries[live++] = m->entries[i];
     m->entries_count = live;
 
@@ -77,7 +77,7 @@ static void rebuild(struct map *m)
 
 static bool entry_has(const struct map_entry *entry, struct slice key)
 {
-    if (entry->key.data == NULL || entry->key.size != key.size)
+    if (entry->key.data == nullptr || entry->key.size != key.size)
         return false;
     bool is_short = key.size <= sizeof(entry->short_key);
     return slice_equal(is_short ? slice_of(entry->short_key, key.size) : entry->key, key);
@@ -86,7 +86,7 @@ static bool entry_has(const struct map_entry *entry, struct slice key)
 static struct map_entry *entry_find(const struct map *m, struct slice key, uint32_t hash)
 {
     if (m->slots_count == 0)
-        return NULL;
+        return nullptr;
     size_t at = hash & (m->slots_count - 1);
     while (m->slots[at] != 0) {
         struct map_entry *entry = &m->entries[m->slots[at] - 1];
@@ -94,21 +94,21 @@ static struct map_entry *entry_find(const struct map *m, struct slice key, uint3
             return entry;
         at = (at + 1) & (m->slots_count - 1);
     }
-    return NULL;
+    return nullptr;
 }
 
 void *map_find(const struct map *m, struct slice key)
 {
     struct map_entry *entry = entry_find(m, key, key_hash(key));
-    return entry ? entry->value : NULL;
+    return entry ? entry->value : nullptr;
 }
 
 void *map_put(struct map *m, struct slice key, void *value)
 {
-    CHECK(value != NULL);
+    CHECK(value != nullptr);
     uint32_t hash = key_hash(key);
     struct map_entry *entry = entry_find(m, key, hash);
-    if (entry != NULL) {
+    if (entry != nullptr) {
         void *old = entry->value;
         entry->value = value;
         return old;
@@ -124,19 +124,19 @@ void *map_put(struct map *m, struct slice key, void *value)
     memcpy(entry->short_key, copy, MIN(key.size, sizeof(entry->short_key)));
     slot_insert(m, hash, (uint32_t)m->entries_count++);
     m->count++;
-    return NULL;
+    return nullptr;
 }
 
 void *map_remove(struct map *m, struct slice key)
 {
     struct map_entry *entry = entry_find(m, key, key_hash(key));
-    if (entry == NULL)
-        return NULL;
+    if (entry == nullptr)
+        return nullptr;
     void *old = entry->value;
     free((void *)entry->key.data);
     /* The entry stays until the next rebuild(), because searches must go on past its slot. */
     entry->key = SLICE_NULL;
-    entry->value = NULL;
+    entry->value = nullptr;
     m->count--;
     return old;
 }
@@ -145,7 +145,7 @@ struct map_entry *map_next(const struct map *m, struct map_entry *entry)
 {
     size_t i = entry ? (size_t)(entry - m->entries) + 1 : 0;
     for (; i < m->entries_count; i++)
-        if (m->entries[i].key.data != NULL)
+        if (m->entries[i].key.data != nullptr)
             return &m->entries[i];
-    return NULL;
+    return nullptr;
 }

@@ -35,7 +35,8 @@ void *map_remove(struct map *m, struct slice key);
 struct map_entry *map_next(const struct map *m, struct map_entry *entry);
 
 #define MAP_FOR_EACH(entry, m)                                                                     \
-    for (struct map_entry *entry = map_next(m, NULL); entry != NULL; entry = map_next(m, entry))
+    for (struct map_entry *entry = map_next(m, nullptr); entry != nullptr;                         \
+         entry = map_next(m, entry))
 
 /* Makes a key from an integer or an id: a slice of its bytes. */
 #define MAP_KEY(variable) slice_of(&(variable), sizeof(variable))

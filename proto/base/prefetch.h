@@ -22,7 +22,7 @@ struct prefetch_places {
 static inline uintptr_t prefetch_pack(const void *from, size_t size)
 {
     uintptr_t offset = (uintptr_t)from % CACHE_LINE;
-    uintptr_t lines = from != NULL ? (offset + size + CACHE_LINE - 1) / CACHE_LINE : 0;
+    uintptr_t lines = from != nullptr ? (offset + size + CACHE_LINE - 1) / CACHE_LINE : 0;
     return (uintptr_t)from - offset + (lines < CACHE_LINE ? lines : CACHE_LINE - 1);
 }
 

@@ -52,7 +52,7 @@ int slice_compare(struct slice a, struct slice b)
 char *slice_to_text(struct slice s)
 {
     if (slice_is_null(s))
-        return NULL;
+        return nullptr;
     char *text = mem_alloc(s.size + 1);
     memcpy(text, s.data, s.size);
     text[s.size] = '\0';
@@ -63,10 +63,10 @@ bool slice_next(struct slice *rest, char separator, struct slice *entry)
 {
     if (slice_is_null(*rest))
         return false;
-    const uint8_t *end = rest->size > 0 ? memchr(rest->data, separator, rest->size) : NULL;
-    size_t size = end != NULL ? (size_t)(end - rest->data) : rest->size;
+    const uint8_t *end = rest->size > 0 ? memchr(rest->data, separator, rest->size) : nullptr;
+    size_t size = end != nullptr ? (size_t)(end - rest->data) : rest->size;
     *entry = slice_of(rest->data, size);
-    *rest = end != NULL ? slice_of(end + 1, rest->size - size - 1) : SLICE_NULL;
+    *rest = end != nullptr ? slice_of(end + 1, rest->size - size - 1) : SLICE_NULL;
     while (entry->size > 0 && entry->data[0] == ' ')
         *entry = slice_of(entry->data + 1, entry->size - 1);
     while (entry->size > 0 && entry->data[entry->size - 1] == ' ')
@@ -100,8 +100,8 @@ int uuid_from_text(struct slice text, struct uuid *id)
     uint32_t bits = 0;
     int held = 0;
     for (size_t i = 0; i < text.size; i++) {
-        const char *at = text.data[i] ? strchr(BASE64_URL, text.data[i]) : NULL;
-        if (at == NULL)
+        const char *at = text.data[i] ? strchr(BASE64_URL, text.data[i]) : nullptr;
+        if (at == nullptr)
             return -EINVAL;
         bits = (bits << 6) | (uint32_t)(at - BASE64_URL);
         held += 6;

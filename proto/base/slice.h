@@ -18,7 +18,7 @@ struct uuid {
     uint8_t bytes[16];
 };
 
-#define SLICE_NULL     ((struct slice){NULL, 0})
+#define SLICE_NULL     ((struct slice){nullptr, 0})
 #define SLICE(literal) ((struct slice){(const uint8_t *)(literal), sizeof(literal) - 1})
 #define SLICE_FMT      "%.*s"
 #define SLICE_ARG(s)   (int)(s).size, (const char *)((s).data ? (s).data : (const uint8_t *)"")
@@ -37,7 +37,7 @@ static inline struct slice slice_from_text(const char *text)
 
 static inline bool slice_is_null(struct slice s)
 {
-    return s.data == NULL;
+    return s.data == nullptr;
 }
 
 static inline bool slice_equal(struct slice a, struct slice b)

@@ -23,7 +23,7 @@ enum text_checksum text_checksum_check(const char *text)
 {
     char right[TEXT_CHECKSUM_SIZE];
     const char *line = strstr(text, KEY);
-    if (line == NULL)
+    if (line == nullptr)
         return TEXT_UNCHECKED;
     const char *rest = line + strnlen(line, sizeof(right) - 1);
     line_make(crc32c(crc32c(0, text, (size_t)(line - text)), rest, strlen(rest)), right);

@@ -53,7 +53,7 @@ static void *thread_main(void *p)
     free(p);
     thread_set_role(start.role);
     start.run(start.arg);
-    return NULL;
+    return nullptr;
 }
 
 int thread_start(pthread_t *thread, struct thread_role *role, const char *name, void (*run)(void *),
@@ -126,7 +126,7 @@ bool rest_until(struct rest *r, int64_t until_us)
 
 void mutex_init(struct mutex *m)
 {
-    CHECK(pthread_mutex_init(&m->m, NULL) == 0);
+    CHECK(pthread_mutex_init(&m->m, nullptr) == 0);
     m->brief = false;
 }
 
@@ -179,7 +179,7 @@ static bool deliver(struct inbox *in, struct inbox_message *message, bool wake)
 {
     mutex_lock(&in->lock);
     bool open = !in->closed;
-    if (open && message != NULL)
+    if (open && message != nullptr)
         list_push_back(&in->messages, &message->link);
     wake = wake && !in->woken && !list_is_empty(&in->messages);
     in->woken = in->woken || wake;
@@ -201,7 +201,7 @@ bool inbox_put(struct inbox *in, struct inbox_message *message)
 
 void inbox_wake(struct inbox *in)
 {
-    deliver(in, NULL, true);
+    deliver(in, nullptr, true);
 }
 
 void inbox_close(struct inbox *in)
@@ -230,7 +230,7 @@ int inbox_run(struct inbox *in)
 
     int count = 0;
     struct list *node;
-    while ((node = list_pop_front(&batch)) != NULL) {
+    while ((node = list_pop_front(&batch)) != nullptr) {
         struct inbox_message *message = CONTAINER_OF(node, struct inbox_message, link);
         message->run(message);
         count++;

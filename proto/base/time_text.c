@@ -9,7 +9,7 @@ void time_text(int64_t ms, char out[32])
     time_t seconds = (time_t)(ms / 1000 - (ms % 1000 < 0));
     char text[24];
     struct tm parts;
-    if (gmtime_r(&seconds, &parts) == NULL || parts.tm_year > 8099 || parts.tm_year < -1900) {
+    if (gmtime_r(&seconds, &parts) == nullptr || parts.tm_year > 8099 || parts.tm_year < -1900) {
         snprintf(out, 32, "%lld", (long long)ms);
         return;
     }

@@ -45,7 +45,7 @@ struct troubles *troubles_new(int32_t node_id, int64_t (*now_ms)(void))
 
 void troubles_free(struct troubles *t)
 {
-    if (t == NULL)
+    if (t == nullptr)
         return;
     vec_deinit(&t->entries);
     vec_deinit(&t->heard);
@@ -87,7 +87,7 @@ static struct entry *entry_find(struct troubles *t, const struct trouble *subjec
             (subject->peer >= 0 || strcmp(e->trouble.where, subject->where) == 0))
             return e;
     }
-    return NULL;
+    return nullptr;
 }
 
 /* In a full table, a trouble of this node itself takes the place of one with a peer. */
@@ -98,7 +98,7 @@ static struct entry *entry_add(struct troubles *t, const struct trouble *trouble
             vec_remove(&t->entries, i - 1);
     }
     if (t->entries.count == TROUBLES_MAX)
-        return NULL;
+        return nullptr;
     vec_push(&t->entries, ((struct entry){.trouble = *trouble}));
     atomic_store(&t->any, true);
     return &t->entries.items[t->entries.count - 1];
@@ -115,7 +115,7 @@ static void entry_remove(struct troubles *t, const struct entry *e, struct troub
 
 static void record(struct troubles *t, struct trouble trouble, bool stays)
 {
-    if (t == NULL)
+    if (t == nullptr)
         return;
     int64_t now_ms = t->now_ms();
     bool begins = false;
@@ -123,9 +123,9 @@ static void record(struct troubles *t, struct trouble trouble, bool stays)
     trouble.since_ms = now_ms;
     mutex_lock(&t->lock);
     struct entry *e = entry_find(t, &trouble);
-    if (e == NULL)
+    if (e == nullptr)
         e = entry_add(t, &trouble);
-    if (e != NULL) {
+    if (e != nullptr) {
         trouble.since_ms = e->trouble.since_ms;
         begins = !e->lasts && (stays || now_ms - trouble.since_ms >= TROUBLE_LASTS_MS);
         *e = (struct entry){trouble, now_ms, e->lasts || begins, e->stays || stays};
@@ -166,7 +166,7 @@ void troubles_clear(struct troubles *t, enum trouble_kind kind, int32_t peer, co
     struct trouble_list ended = {0};
     mutex_lock(&t->lock);
     const struct entry *e = entry_find(t, &subject);
-    if (e != NULL)
+    if (e != nullptr)
         entry_remove(t, e, &ended);
     mutex_unlock(&t->lock);
     ended_tell(t, &ended, "the error is gone");
@@ -205,7 +205,7 @@ void troubles_list(struct troubles *t, struct trouble_list *out)
 
 bool troubles_any(const struct troubles *t)
 {
-    return t != NULL && atomic_load(&t->any);
+    return t != nullptr && atomic_load(&t->any);
 }
 
 /* --- The troubles of other nodes --- */
@@ -225,7 +225,7 @@ static void heard_add(struct troubles *t, const struct trouble *one, int64_t unt
 void troubles_hear(struct troubles *t, int32_t node, const struct trouble_list *list,
                    int64_t valid_ms)
 {
-    if (t == NULL)
+    if (t == nullptr)
         return;
     int64_t now_ms = t->now_ms();
     mutex_lock(&t->lock);
@@ -243,7 +243,7 @@ void troubles_hear(struct troubles *t, int32_t node, const struct trouble_list *
 
 void troubles_list_all(struct troubles *t, struct trouble_list *out)
 {
-    if (t == NULL)
+    if (t == nullptr)
         return;
     int64_t now_ms = t->now_ms();
     troubles_list(t, out);

@@ -55,14 +55,14 @@
     ((v)->count > 0 ? qsort((v)->items, (v)->count, sizeof(*(v)->items), compare) : (void)0)
 /* Returns the item of a sorted VEC that equals *key, or NULL. */
 #define vec_search(v, key, compare)                                                                \
-    ((v)->count > 0 ? bsearch(key, (v)->items, (v)->count, sizeof(*(v)->items), compare) : NULL)
+    ((v)->count > 0 ? bsearch(key, (v)->items, (v)->count, sizeof(*(v)->items), compare) : nullptr)
 
 #define vec_clear(v) ((v)->count = 0)
 
 #define vec_deinit(v)                                                                              \
     do {                                                                                           \
         free((v)->items);                                                                          \
-        (v)->items = NULL;                                                                         \
+        (v)->items = nullptr;                                                                      \
         (v)->count = (v)->capacity = 0;                                                            \
     } while (0)
 

@@ -15,7 +15,7 @@ void waiting_set_hook(struct waiting_hook *hook)
 
 bool waiting_has_hook(void)
 {
-    return hook_now != NULL;
+    return hook_now != nullptr;
 }
 
 bool waiting_holds_others_up(void)
@@ -25,12 +25,12 @@ bool waiting_holds_others_up(void)
 
 bool waiting_begin(enum waiting_kind kind)
 {
-    bool unlocks = hook_now != NULL && allowed == 0 && thread_brief_locks() == 1 &&
+    bool unlocks = hook_now != nullptr && allowed == 0 && thread_brief_locks() == 1 &&
                    (kind == WAITING_SURELY || hook_now->at_any_call);
     if (unlocks)
         hook_now->unlock(hook_now);
     if (kind == WAITING_SURELY)
-        CHECK(!waiting_holds_others_up() || getenv("MILLRACE_TEST_WAITS") == NULL);
+        CHECK(!waiting_holds_others_up() || getenv("MILLRACE_TEST_WAITS") == nullptr);
     return unlocks;
 }
 

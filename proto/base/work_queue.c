@@ -30,7 +30,7 @@ struct work_queue *work_queue_new(const char *name, int threads_max)
     struct work_queue *q = mem_alloc(sizeof(*q));
     *q = (struct work_queue){.name = name, .threads_max = threads_max};
     mutex_init(&q->lock);
-    pthread_cond_init(&q->changed, NULL);
+    pthread_cond_init(&q->changed, nullptr);
     list_init(&q->urgent);
     list_init(&q->jobs);
     return q;
@@ -43,7 +43,7 @@ static void jobs_run(void *arg)
     mutex_lock(&q->lock);
     while (!q->stopped || !list_is_empty(&q->urgent) || !list_is_empty(&q->jobs)) {
         struct list *link = list_pop_front(list_is_empty(&q->urgent) ? &q->jobs : &q->urgent);
-        if (link == NULL) {
+        if (link == nullptr) {
             pthread_cond_wait(&q->changed, &q->lock.m);
             continue;
         }
@@ -116,7 +116,7 @@ bool work_queue_is_stopped(struct work_queue *q)
 
 void work_queue_stop(struct work_queue *q)
 {
-    if (q == NULL)
+    if (q == nullptr)
         return;
     mutex_lock(&q->lock);
     size_t running = q->stopped ? 0 : q->threads.count;
@@ -124,7 +124,7 @@ void work_queue_stop(struct work_queue *q)
     pthread_cond_broadcast(&q->changed);
     mutex_unlock(&q->lock);
     FOR_EACH (thread, q->threads.items, running)
-        pthread_join(*thread, NULL);
+        pthread_join(*thread, nullptr);
     jobs_run(q); /* those that have found no thread */
     FOR_EACH (dir, q->dirs.items, q->dirs.count)
         work_queue_stop(*dir);
@@ -132,7 +132,7 @@ void work_queue_stop(struct work_queue *q)
 
 void work_queue_free(struct work_queue *q)
 {
-    if (q == NULL)
+    if (q == nullptr)
         return;
     work_queue_stop(q);
     FOR_EACH (dir, q->dirs.items, q->dirs.count)

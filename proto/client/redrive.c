@@ -70,7 +70,7 @@ bool redrive_letter_is_in(const struct redrive_letter *l, struct uuid topic_id,
         if (!slice_next(&origin, '@', &id_text) || uuid_from_text(id_text, &id) != 0)
             continue;
         snprintf(ms, sizeof(ms), SLICE_FMT, SLICE_ARG(origin));
-        is_in = uuid_equal(id, l->source.topic_id) && l->timestamp_ms <= strtoll(ms, NULL, 10);
+        is_in = uuid_equal(id, l->source.topic_id) && l->timestamp_ms <= strtoll(ms, nullptr, 10);
     }
     return is_in;
 }

@@ -76,14 +76,14 @@ static int handshake_take(struct sasl_client *s, const struct sasl_handshake_res
 static void password_form_name(const char *password, struct buffer *why)
 {
     struct slice text = slice_from_text(password);
-    const char *form = NULL;
+    const char *form = nullptr;
     if (slice_trim(text).size < text.size)
         form = "begins or ends with a blank, which counts";
     else if (text.size >= 2 && strchr("\"'", password[0]) && password[text.size - 1] == password[0])
         form = "is in quotes, which count";
-    else if (strstr(password, " #") != NULL || strstr(password, "\t#") != NULL)
+    else if (strstr(password, " #") != nullptr || strstr(password, "\t#") != nullptr)
         form = "seems to end in a comment, which counts";
-    if (form != NULL)
+    if (form != nullptr)
         buffer_printf(why, ". The password %s as a part of it", form);
 }
 

@@ -48,8 +48,8 @@ static struct slice field(struct slice message, char letter)
 
 static void sign(const struct scram *s, const uint8_t *key, struct slice message, uint8_t *out)
 {
-    CHECK(HMAC(s->hash, key, EVP_MD_get_size(s->hash), message.data, message.size, out, NULL) !=
-          NULL);
+    CHECK(HMAC(s->hash, key, EVP_MD_get_size(s->hash), message.data, message.size, out, nullptr) !=
+          nullptr);
 }
 
 /* Appends the proof to the message, and computes what the server has to answer. */
@@ -66,7 +66,7 @@ static void prove(struct scram *s, const uint8_t *salted, struct slice server_fi
     buffer_append(&signed_text, ",", 1);
     buffer_append_slice(&signed_text, buffer_slice(message));
     sign(s, salted, SLICE("Client Key"), client_key);
-    CHECK(EVP_Digest(client_key, size, stored, NULL, s->hash, NULL) == 1);
+    CHECK(EVP_Digest(client_key, size, stored, nullptr, s->hash, nullptr) == 1);
     sign(s, stored, buffer_slice(&signed_text), proof);
     for (size_t i = 0; i < size; i++)
         proof[i] ^= client_key[i];
@@ -83,7 +83,7 @@ int scram_answer(struct scram *s, const char *password, struct slice server_firs
 {
     struct slice nonce = field(server_first, 'r'), salt = field(server_first, 's');
     char *count = slice_to_text(field(server_first, 'i'));
-    long iterations = count != NULL ? strtol(count, NULL, 10) : 0;
+    long iterations = count != nullptr ? strtol(count, nullptr, 10) : 0;
     size_t own = strlen(s->nonce);
     struct buffer salt_bytes = {0}, message = {0};
     uint8_t salted[EVP_MAX_MD_SIZE];

@@ -13,7 +13,7 @@ static void partitions_fill(const struct map *subtopologies,
             map_find(subtopologies, ids->subtopology_id);
         struct consumer_group_describe_topic_partitions one = {
             .partitions = ids->partitions, .partitions_count = ids->partitions_count};
-        if (sub == NULL)
+        if (sub == nullptr)
             continue;
         FOR_EACH (name, sub->source_topics, sub->source_topics_count) {
             one.topic_name = *name;
@@ -36,7 +36,7 @@ struct consumer_group_describe_group *streams_as_consumers(
 {
     struct consumer_group_describe_group *out = consumer_group_describe_group_array(arena, 1);
     struct map subtopologies = {0};
-    if (group->topology != NULL)
+    if (group->topology != nullptr)
         FOR_EACH (sub, group->topology->subtopologies, group->topology->subtopologies_count)
             map_put(&subtopologies, sub->subtopology_id, sub);
     out->error_code = group->error_code;

@@ -67,7 +67,7 @@ struct reader {
 /* Takes one of these characters and returns it, or 0. */
 static int take(struct reader *r, const char *any)
 {
-    if (r->rest.size == 0 || memchr(any, r->rest.data[0], strlen(any)) == NULL)
+    if (r->rest.size == 0 || memchr(any, r->rest.data[0], strlen(any)) == nullptr)
         return 0;
     r->rest.size--;
     return *r->rest.data++;

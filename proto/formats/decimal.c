@@ -38,11 +38,11 @@ static void whole_write(struct slice bytes, bool is_negative, struct buffer *jso
     memcpy(amount, bytes.data, bytes.size);
     if (is_negative)
         negate(amount, bytes.size);
-    BIGNUM *number = BN_bin2bn(amount, (int)bytes.size, NULL);
-    CHECK(number != NULL);
+    BIGNUM *number = BN_bin2bn(amount, (int)bytes.size, nullptr);
+    CHECK(number != nullptr);
     BN_set_negative(number, is_negative);
     char *text = BN_bn2dec(number);
-    CHECK(text != NULL);
+    CHECK(text != nullptr);
     json_raw(json, slice_from_text(text));
     OPENSSL_free(text);
     BN_free(number);
@@ -111,11 +111,11 @@ static bool digits_read(struct slice text, int precision, int scale, struct buff
 bool decimal_read(struct slice text, int precision, int scale, size_t size_min, struct buffer *out)
 {
     struct buffer digits = {0};
-    BIGNUM *number = NULL;
+    BIGNUM *number = nullptr;
     if (digits_read(text, precision, scale, &digits))
         CHECK(BN_dec2bn(&number, (const char *)digits.data) > 0);
     buffer_deinit(&digits);
-    if (number == NULL)
+    if (number == nullptr)
         return false;
     uint8_t bytes[BYTES_MAX] = {0};
     size_t size = 1 + (size_t)BN_bn2bin(number, bytes + 1);

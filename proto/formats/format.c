@@ -9,16 +9,16 @@
 static void merge_repeated_keys(struct json *value)
 {
     struct map seen = {0};
-    for (struct json **link = &value->first, *at; (at = *link) != NULL;) {
+    for (struct json **link = &value->first, *at; (at = *link) != nullptr;) {
         merge_repeated_keys(at);
-        struct json *earlier = value->kind == JSON_MAP ? map_find(&seen, at->key) : NULL;
-        if (earlier != NULL) {
+        struct json *earlier = value->kind == JSON_MAP ? map_find(&seen, at->key) : nullptr;
+        if (earlier != nullptr) {
             *link = at->next;
             at->next = earlier->next;
             *earlier = *at;
             continue;
         }
-        if (value->kind == JSON_MAP && at->next != NULL)
+        if (value->kind == JSON_MAP && at->next != nullptr)
             map_put(&seen, at->key, at);
         link = &at->next;
     }
@@ -52,9 +52,9 @@ struct json *format_json_read(struct arena *arena, struct slice text, struct buf
 {
     size_t stop;
     struct json *value = json_read_strict(arena, text, SCHEMA_JSON_DEPTH_MAX, &stop);
-    if (value != NULL)
+    if (value != nullptr)
         merge_repeated_keys(value);
-    else if (arena_alloc(arena, sizeof(*value)) == NULL)
+    else if (arena_alloc(arena, sizeof(*value)) == nullptr)
         buffer_printf(why, "the JSON needs more than %zu bytes of memory", arena->limit_bytes);
     else
         explain(text, stop, why);

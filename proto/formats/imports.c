@@ -9,7 +9,7 @@ struct wanted {
 bool imports_want(struct imports *all, struct slice name, struct slice subject, int32_t version)
 {
     struct wanted *known = map_find(&all->names, name);
-    if (known == NULL)
+    if (known == nullptr)
         map_put(&all->names, name, known = arena_need(&all->arena, sizeof(*known)));
     else if (all->type != SCHEMA_PROTOBUF || !slice_equal(known->subject, subject) ||
              version <= known->version)
@@ -24,7 +24,7 @@ static void keep_first_ones(struct imports *all)
     struct map seen = {0};
     size_t count = 0;
     FOR_EACH (import, all->list.items, all->list.count)
-        if (map_put(&seen, import->name, all) == NULL)
+        if (map_put(&seen, import->name, all) == nullptr)
             all->list.items[count++] = *import;
     all->list.count = count;
     map_deinit(&seen);
@@ -36,13 +36,13 @@ struct schema *imports_parse(struct imports *all, struct slice text, bool is_sto
     struct schema_source source = {all->type, text, all->list.items, all->list.count, is_stored};
     size_t why_size = why->size;
     struct schema *schema = schema_parse(&source, why);
-    if (schema != NULL || all->wanted_count == all->names.count)
+    if (schema != nullptr || all->wanted_count == all->names.count)
         return schema;
     /* The newer version may lack a type that the older one has. */
     struct buffer ignored = {0};
     keep_first_ones(all);
     source.imports_count = all->list.count;
-    if ((schema = schema_parse(&source, &ignored)) != NULL)
+    if ((schema = schema_parse(&source, &ignored)) != nullptr)
         why->size = why_size;
     buffer_deinit(&ignored);
     return schema;

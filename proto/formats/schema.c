@@ -28,7 +28,7 @@ static bool source_is_allowed(const struct schema_source *source, struct buffer 
     size_t size = 0;
     for (size_t i = 0; i < source->imports_count; i++)
         size += source->imports[i].text.size;
-    if ((size_t)source->type >= ARRAY_COUNT(TYPES) || TYPES[source->type].format == NULL)
+    if ((size_t)source->type >= ARRAY_COUNT(TYPES) || TYPES[source->type].format == nullptr)
         buffer_printf(why, "this type of schema is not supported");
     else if (source->text.size > SCHEMA_TEXT_MAX)
         buffer_printf(why, "the schema has %zu bytes, and the limit is %d", source->text.size,
@@ -65,23 +65,23 @@ static const struct schema_source *source_copy(struct arena *arena,
 struct schema *schema_parse(const struct schema_source *source, struct buffer *why)
 {
     if (!source_is_allowed(source, why))
-        return NULL;
+        return nullptr;
     size_t why_size = why->size;
     struct schema *s = mem_alloc(sizeof(*s));
     *s = (struct schema){.type = source->type, .format = TYPES[source->type].format};
     arena_init(&s->arena, SCHEMA_MEMORY_MAX);
     s->parsed = s->format->parse(&s->arena, source_copy(&s->arena, source), why);
-    if (s->parsed != NULL && s->arena.used_bytes <= SCHEMA_MEMORY_MAX)
+    if (s->parsed != nullptr && s->arena.used_bytes <= SCHEMA_MEMORY_MAX)
         return s;
     if (why->size == why_size)
         buffer_printf(why, "the schema needs more than %d bytes of memory", SCHEMA_MEMORY_MAX);
     schema_free(s);
-    return NULL;
+    return nullptr;
 }
 
 void schema_free(struct schema *s)
 {
-    if (s != NULL)
+    if (s != nullptr)
         arena_deinit(&s->arena);
     free(s);
 }
@@ -151,7 +151,7 @@ bool schema_reads(const struct schema *reader, const struct schema *writer, size
 bool schema_reads_leniently(const struct schema *reader, const struct schema *writer, size_t *steps,
                             struct buffer *why)
 {
-    if (reader->type == writer->type && reader->format->reads_leniently != NULL)
+    if (reader->type == writer->type && reader->format->reads_leniently != nullptr)
         return reader->format->reads_leniently(reader->parsed, writer->parsed, steps, why);
     return schema_reads(reader, writer, steps, why);
 }
@@ -159,8 +159,8 @@ bool schema_reads_leniently(const struct schema *reader, const struct schema *wr
 bool schema_decode(const struct schema *s, struct schema_record record, struct buffer *json,
                    struct buffer *why)
 {
-    if (json == NULL)
-        return s->format->decode(s->parsed, record, NULL, why);
+    if (json == nullptr)
+        return s->format->decode(s->parsed, record, nullptr, why);
     struct buffer written = output_begin(json);
     return output_end(json, &written, s->format->decode(s->parsed, record, &written, why));
 }
@@ -172,7 +172,7 @@ bool schema_encode(const struct schema *s, struct slice message, struct slice js
     arena_init(&arena, SCHEMA_MEMORY_MAX);
     struct buffer written = output_begin(out);
     const struct json *value = format_json_read(&arena, json, why);
-    bool good = value != NULL && s->format->encode(s->parsed, message, value, &written, why);
+    bool good = value != nullptr && s->format->encode(s->parsed, message, value, &written, why);
     arena_deinit(&arena);
     return output_end(out, &written, good);
 }

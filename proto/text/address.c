@@ -12,12 +12,12 @@ bool address_parse(struct slice text, int32_t default_port, struct address *out)
     if (text.size == 0)
         return false;
     const uint8_t *end = text.data + text.size, *mark = memmem(text.data, text.size, "://", 3);
-    const uint8_t *start = mark != NULL ? mark + 3 : text.data;
-    size_t name_size = mark != NULL ? (size_t)(mark - text.data) : 0;
+    const uint8_t *start = mark != nullptr ? mark + 3 : text.data;
+    size_t name_size = mark != nullptr ? (size_t)(mark - text.data) : 0;
     struct slice host = slice_of(start, (size_t)(end - start));
     const uint8_t *colon = memrchr(start, ':', host.size);
     int64_t port = default_port;
-    if (colon != NULL &&
+    if (colon != nullptr &&
         (default_port < 0 || colon == memchr(start, ':', host.size) || colon[-1] == ']')) {
         host.size = (size_t)(colon - start);
         if (!slice_to_number(slice_of(colon + 1, (size_t)(end - colon - 1)), 0, UINT16_MAX, &port))
@@ -37,7 +37,7 @@ bool address_parse(struct slice text, int32_t default_port, struct address *out)
 bool address_of_broker(struct slice text, int32_t default_port, struct address *out)
 {
     bool good = address_parse(text, default_port, out) && out->port > 0 &&
-                memmem(text.data, text.size, "[]", 2) == NULL;
+                memmem(text.data, text.size, "[]", 2) == nullptr;
     if (out->host[0] == '\0')
         snprintf(out->host, sizeof(out->host), "localhost");
     return good;
@@ -50,7 +50,7 @@ bool address_split(const char *text, struct address *out)
 
 void address_join(const char *host, int32_t port, char *out, size_t size)
 {
-    snprintf(out, size, strchr(host, ':') != NULL ? "[%s]:%d" : "%s:%d", host, port);
+    snprintf(out, size, strchr(host, ':') != nullptr ? "[%s]:%d" : "%s:%d", host, port);
 }
 
 bool address_next(struct slice *rest, struct slice *entry)

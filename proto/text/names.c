@@ -24,7 +24,7 @@ static bool next(struct slice *rest, bool pattern, struct slice *entry)
     bool in_class = false;
     for (int depth = 0; end < s.size; end++) {
         uint8_t c = s.data[end];
-        bool repeated = end + 1 < s.size && memchr("?*+{", s.data[end + 1], 4) != NULL;
+        bool repeated = end + 1 < s.size && memchr("?*+{", s.data[end + 1], 4) != nullptr;
         if (is_separator(c) && (!pattern || (depth <= 0 && !in_class && !repeated)))
             break;
         end += pattern && c == '\\' && end + 1 < s.size;

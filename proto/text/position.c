@@ -100,7 +100,7 @@ static int clock_read(const char **at, int64_t *ms)
     *ms = ((int64_t)hour * 60 + minute) * 60000;
     /* Behind a colon there may also be the end of the range. */
     const char *next = *at + 1;
-    if (**at == ':' && digits(&next, 2, &second) && strchr(":.Z+-", *next) != NULL) {
+    if (**at == ':' && digits(&next, 2, &second) && strchr(":.Z+-", *next) != nullptr) {
         if (second > 59)
             return -EINVAL;
         *ms += second * 1000;

@@ -22,7 +22,7 @@ bool progress_is_shown(void)
     static int known = -1;
     if (known < 0) {
         const char *kind = getenv("TERM");
-        known = isatty(STDERR_FILENO) && (kind == NULL || strcmp(kind, "dumb") != 0);
+        known = isatty(STDERR_FILENO) && (kind == nullptr || strcmp(kind, "dumb") != 0);
     }
     return known;
 }

@@ -29,8 +29,8 @@ static int hexadecimal(struct slice s, size_t at, uint32_t *value)
     for (size_t i = at; i < at + 4; i++) {
         static const char DIGITS[] = "0123456789abcdef";
         uint8_t c = i < s.size ? s.data[i] : 0;
-        const char *digit = c != 0 ? strchr(DIGITS, c >= 'A' && c <= 'F' ? c + 32 : c) : NULL;
-        if (digit == NULL)
+        const char *digit = c != 0 ? strchr(DIGITS, c >= 'A' && c <= 'F' ? c + 32 : c) : nullptr;
+        if (digit == nullptr)
             return -EINVAL;
         *value = *value * 16 + (uint32_t)(digit - DIGITS);
     }
@@ -61,14 +61,14 @@ static char *unescape(struct slice s)
             int used = unicode(s, i, &out);
             if (used < 0) {
                 buffer_deinit(&out);
-                return NULL;
+                return nullptr;
             }
             i += (size_t)used - 1;
             continue;
         }
         if (next != 0) {
             const char *name = strchr(ESCAPES, next);
-            c = name != NULL ? (uint8_t)ESCAPED[name - ESCAPES] : next;
+            c = name != nullptr ? (uint8_t)ESCAPED[name - ESCAPES] : next;
             i++;
         }
         buffer_append(&out, &c, 1);
@@ -94,7 +94,7 @@ static bool has_lone_backslash(struct slice s)
             continue;
         i++;
         if (s.data[i] == 'u' ? hexadecimal(s, i + 1, &code) < 0
-                             : strchr("tnrf\\ =:#!", s.data[i]) == NULL)
+                             : strchr("tnrf\\ =:#!", s.data[i]) == nullptr)
             return true;
     }
     return false;
@@ -112,10 +112,10 @@ static int split(const struct properties *p, struct slice line, struct property 
         value = blanks(line, value + 1);
     out->key = unescape(slice_of(line.data, end));
     struct slice written = slice_of(line.data + value, line.size - value);
-    bool literal = out->key != NULL && p->may_be_literal != NULL && p->may_be_literal(out->key) &&
-                   has_lone_backslash(written);
+    bool literal = out->key != nullptr && p->may_be_literal != nullptr &&
+                   p->may_be_literal(out->key) && has_lone_backslash(written);
     out->value = literal ? slice_to_text(written) : unescape(written);
-    if (out->key != NULL && out->value != NULL)
+    if (out->key != nullptr && out->value != nullptr)
         return 0;
     free(out->key);
     free(out->value);
@@ -136,8 +136,8 @@ char *properties_variable(const char *written)
         at += line_end == 0 ? size : blanks(slice_from_text(at), line_end);
     }
     struct slice s = whole.size > 0 ? buffer_slice(&whole) : SLICE("");
-    char *value = has_lone_backslash(s) || goes_on(s) ? NULL : unescape(s);
-    value = value != NULL ? value : slice_to_text(s);
+    char *value = has_lone_backslash(s) || goes_on(s) ? nullptr : unescape(s);
+    value = value != nullptr ? value : slice_to_text(s);
     text_wipe(&whole);
     return value;
 }
@@ -146,7 +146,7 @@ void properties_escape(struct buffer *out, const char *value)
 {
     for (const char *at = value; *at != '\0'; at++) {
         const char *name = strchr(ESCAPED, *at);
-        if (name != NULL)
+        if (name != nullptr)
             buffer_printf(out, "\\%c", ESCAPES[name - ESCAPED]);
         else
             buffer_append(out, at, 1);
@@ -179,14 +179,14 @@ const char *properties_parse(struct properties *p, struct slice text)
             return text_problem_at(next.line, "\\u needs four hexadecimal digits");
         vec_push(&p->list, next);
     }
-    return NULL;
+    return nullptr;
 }
 
 const char *properties_read(struct properties *p, const char *path)
 {
     struct buffer text;
     const char *error = text_file_read(path, &text);
-    if (error == NULL)
+    if (error == nullptr)
         error = properties_parse(p, buffer_slice(&text));
     text_wipe(&text);
     return error;

@@ -18,16 +18,16 @@ void record_headers_add(struct buffer *out, struct slice bytes)
 
 int record_json_bytes(struct arena *arena, const struct json *in, struct slice *out)
 {
-    const struct json *coded = in != NULL ? json_get(in, "base64") : NULL;
+    const struct json *coded = in != nullptr ? json_get(in, "base64") : nullptr;
     struct buffer bytes = {0};
     *out = SLICE_NULL;
-    if (in == NULL || in->kind == JSON_NULL)
+    if (in == nullptr || in->kind == JSON_NULL)
         return 0;
     if (in->kind == JSON_STRING) {
         *out = in->text;
         return 0;
     }
-    bool alone = coded != NULL && in->first->next == NULL;
+    bool alone = coded != nullptr && in->first->next == nullptr;
     int rc =
         alone && coded->kind == JSON_STRING && base64_decode(coded->text, &bytes) ? 0 : -EINVAL;
     if (rc == 0)
@@ -46,25 +46,26 @@ static const struct json *header_find(const struct json *item, const struct json
         *value = item->next;
         return item->next;
     }
-    const struct json *second = item->first != NULL ? item->first->next : NULL;
+    const struct json *second = item->first != nullptr ? item->first->next : nullptr;
     *name = item->kind == JSON_MAP ? json_get(item, "key") : item->first;
     *value = item->kind == JSON_MAP ? json_get(item, "value") : second;
-    return *name != NULL && *value != NULL && second->next == NULL ? item : NULL;
+    return *name != nullptr && *value != nullptr && second->next == nullptr ? item : nullptr;
 }
 
 int record_json_headers(struct arena *arena, const struct json *in, struct buffer *out)
 {
     int count = 0;
-    if (in == NULL || in->kind == JSON_NULL)
+    if (in == nullptr || in->kind == JSON_NULL)
         return 0;
     if (in->kind != JSON_LIST && in->kind != JSON_MAP)
         return -EINVAL;
-    for (const struct json *at = in->first; at != NULL; at = at->next, count++) {
+    for (const struct json *at = in->first; at != nullptr; at = at->next, count++) {
         const struct json key = {.kind = JSON_STRING, .text = at->key}, *name = &key, *value = at;
         struct slice bytes;
         if (in->kind == JSON_LIST)
             at = header_find(at, &name, &value);
-        if (at == NULL || name->kind != JSON_STRING || record_json_bytes(arena, value, &bytes) < 0)
+        if (at == nullptr || name->kind != JSON_STRING ||
+            record_json_bytes(arena, value, &bytes) < 0)
             return -EINVAL;
         record_headers_add(out, name->text);
         record_headers_add(out, bytes);

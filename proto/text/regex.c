@@ -46,14 +46,14 @@ static pcre2_code *compile(enum regex_kind kind, struct slice pattern, char *rea
 {
     int error = 0;
     PCRE2_SIZE place = 0;
-    pcre2_compile_context *context = pcre2_compile_context_create(NULL);
-    CHECK(context != NULL);
+    pcre2_compile_context *context = pcre2_compile_context_create(nullptr);
+    CHECK(context != nullptr);
     pcre2_set_parens_nest_limit(context, NEST_MAX);
     pcre2_set_newline(context, PCRE2_NEWLINE_LF);
     pcre2_code *code = pcre2_compile(pattern.data, pattern.size, options_of(kind, pattern), &error,
                                      &place, context);
     pcre2_compile_context_free(context);
-    if (code == NULL && reason != NULL)
+    if (code == nullptr && reason != nullptr)
         pcre2_get_error_message(error, (PCRE2_UCHAR *)reason, REGEX_REASON_SIZE);
     return code;
 }
@@ -64,24 +64,25 @@ int regex_new(enum regex_kind kind, struct slice pattern, struct regex **out, ch
     size_t size = 0;
     const char *wrong = kind == REGEX_RE2     ? regex_check_re2(pattern)
                         : kind == REGEX_NAMES ? regex_from_posix(pattern, &own)
-                                              : NULL;
-    pcre2_code *code =
-        wrong == NULL ? compile(kind, own.size > 0 ? buffer_slice(&own) : pattern, reason) : NULL;
+                                              : nullptr;
+    pcre2_code *code = wrong == nullptr
+                           ? compile(kind, own.size > 0 ? buffer_slice(&own) : pattern, reason)
+                           : nullptr;
     buffer_deinit(&own);
-    *out = NULL;
-    CHECK(code == NULL || pcre2_pattern_info(code, PCRE2_INFO_SIZE, &size) == 0);
+    *out = nullptr;
+    CHECK(code == nullptr || pcre2_pattern_info(code, PCRE2_INFO_SIZE, &size) == 0);
     if (kind == REGEX_RE2 && size > RE2_CODE_MAX)
         wrong = "the expression is too large";
-    if (wrong != NULL && reason != NULL)
+    if (wrong != nullptr && reason != nullptr)
         snprintf(reason, REGEX_REASON_SIZE, "%s", wrong);
-    if (wrong != NULL || code == NULL) {
+    if (wrong != nullptr || code == nullptr) {
         pcre2_code_free(code);
         return -EINVAL;
     }
     struct regex *re = *out = mem_alloc(sizeof(*re));
-    *re = (struct regex){kind, code, .context = pcre2_match_context_create(NULL),
-                         .match = pcre2_match_data_create(1, NULL)};
-    CHECK(re->context != NULL && re->match != NULL);
+    *re = (struct regex){kind, code, .context = pcre2_match_context_create(nullptr),
+                         .match = pcre2_match_data_create(1, nullptr)};
+    CHECK(re->context != nullptr && re->match != nullptr);
     pcre2_set_match_limit(re->context, kind == REGEX_RULE ? RULE_STEPS_MAX : NAME_STEPS_MAX);
     if (kind == REGEX_TEXT) {
         (void)pcre2_jit_compile(code, PCRE2_JIT_COMPLETE); /* without it, it is only slower */
@@ -94,7 +95,7 @@ int regex_new(enum regex_kind kind, struct slice pattern, struct regex **out, ch
 
 void regex_free(struct regex *re)
 {
-    if (re == NULL)
+    if (re == nullptr)
         return;
     pcre2_code_free(re->code);
     pcre2_match_context_free(re->context);
@@ -106,12 +107,12 @@ void regex_free(struct regex *re)
 static int backtrack(const struct regex *re, struct slice text, size_t from, uint32_t options,
                      struct slice *groups)
 {
-    pcre2_match_data *match = pcre2_match_data_create_from_pattern(re->code, NULL);
-    CHECK(match != NULL);
+    pcre2_match_data *match = pcre2_match_data_create_from_pattern(re->code, nullptr);
+    CHECK(match != nullptr);
     const PCRE2_SIZE *at = pcre2_get_ovector_pointer(match);
     int rc = pcre2_match(re->code, text.data, text.size, from, options, match, re->context);
     bool found = rc > 0 && at[0] >= from && at[1] >= at[0]; /* not so after \K in a lookaround */
-    for (uint32_t i = 0; found && groups != NULL && i <= regex_groups(re); i++, at += 2)
+    for (uint32_t i = 0; found && groups != nullptr && i <= regex_groups(re); i++, at += 2)
         groups[i] = at[0] == PCRE2_UNSET ? SLICE_NULL : slice_of(text.data + at[0], at[1] - at[0]);
     pcre2_match_data_free(match);
     return found ? 1 : rc == PCRE2_ERROR_NOMATCH ? 0 : -1;
@@ -120,13 +121,13 @@ static int backtrack(const struct regex *re, struct slice text, size_t from, uin
 bool regex_matches(const struct regex *re, struct slice text)
 {
     if (re->kind == REGEX_TEXT)
-        return pcre2_match(re->code, text.data, text.size, 0, 0, re->match, NULL) >= 0;
+        return pcre2_match(re->code, text.data, text.size, 0, 0, re->match, nullptr) >= 0;
     if (re->kind == REGEX_RULE)
-        return regex_find_whole(re, text, NULL) > 0;
+        return regex_find_whole(re, text, nullptr) > 0;
     int rc = pcre2_dfa_match(re->code, text.data, text.size, 0, WHOLE, re->match, re->context,
                              re->workspace, re->workspace_count);
     if (rc < PCRE2_ERROR_NOMATCH && re->kind == REGEX_NAMES) /* such as a back reference */
-        return regex_find_whole(re, text, NULL) > 0;
+        return regex_find_whole(re, text, nullptr) > 0;
     /* This matcher also succeeds if one alternative matches a part, and another reaches the end. */
     return rc >= 0 && pcre2_get_ovector_pointer(re->match)[1] == text.size;
 }
@@ -158,12 +159,12 @@ int regex_search(struct regex *re, struct slice text, uint32_t steps_max)
 
 bool regex_change_case(struct buffer *text, bool upper)
 {
-    pcre2_code *all = compile(REGEX_RULE, SLICE("(?s)^.*$"), NULL);
+    pcre2_code *all = compile(REGEX_RULE, SLICE("(?s)^.*$"), nullptr);
     struct buffer changed = {0};
     PCRE2_SIZE size = CASE_ROOM * text->size + 1;
     buffer_reserve(&changed, size);
     int rc = pcre2_substitute(
-        all, buffer_slice(text).data, text->size, 0, PCRE2_SUBSTITUTE_EXTENDED, NULL, NULL,
+        all, buffer_slice(text).data, text->size, 0, PCRE2_SUBSTITUTE_EXTENDED, nullptr, nullptr,
         (PCRE2_SPTR)(upper ? "\\U$0" : "\\L$0"), PCRE2_ZERO_TERMINATED, changed.data, &size);
     changed.size = rc >= 0 ? size : 0;
     pcre2_code_free(all);

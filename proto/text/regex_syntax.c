@@ -32,8 +32,8 @@ static void look_escape(struct look *l, bool in_class)
         l->at += 2;
         return;
     }
-    bool known = c > 0 && (strchr("dDsSwWafnrtvxpP", c) != NULL || ispunct(c) ||
-                           (!in_class && strchr("AbBz", c) != NULL));
+    bool known = c > 0 && (strchr("dDsSwWafnrtvxpP", c) != nullptr || ispunct(c) ||
+                           (!in_class && strchr("AbBz", c) != nullptr));
     if (!known)
         l->wrong = "invalid escape sequence";
     l->at += c < 0 ? 1 : 2;
@@ -46,7 +46,7 @@ static void look_class(struct look *l)
         l->at++;
     if (peek(l, 0) == ']')
         l->at++;
-    while (l->at < l->end && peek(l, 0) != ']' && l->wrong == NULL) {
+    while (l->at < l->end && peek(l, 0) != ']' && l->wrong == nullptr) {
         if (peek(l, 0) == '[' && peek(l, 1) == ':')
             while (l->at < l->end && !(peek(l, 0) == ':' && peek(l, 1) == ']' && l->at[-1] != '['))
                 l->at++;
@@ -76,7 +76,7 @@ static void look_group(struct look *l)
             l->wrong = "invalid or unsupported Perl syntax";
         return;
     }
-    while (l->at < l->end && strchr("imsU-", peek(l, 0)) != NULL)
+    while (l->at < l->end && strchr("imsU-", peek(l, 0)) != nullptr)
         l->at++;
     if (peek(l, 0) != ':' && peek(l, 0) != ')')
         l->wrong = "invalid or unsupported Perl syntax";
@@ -131,7 +131,7 @@ const char *regex_check_re2(struct slice pattern)
     if (pattern.size > PATTERN_MAX)
         return "the expression is too long";
     struct look l = {.at = pattern.data, .end = pattern.data + pattern.size};
-    while (l.at < l.end && l.wrong == NULL) {
+    while (l.at < l.end && l.wrong == nullptr) {
         int c = *l.at;
         if (c == '*' || c == '+' || c == '?' || c == '{') {
             look_repeat(&l);
@@ -163,13 +163,13 @@ static void class_item_copy(struct look *l, struct buffer *out)
         l->at += 5;
         return;
     }
-    if (c == '[' && next == ':' && end != NULL)
+    if (c == '[' && next == ':' && end != nullptr)
         size = (size_t)(end + 2 - l->at);
     else if (c == '[' || (c == '&' && next == '&'))
         l->wrong = "classes cannot be nested or intersected";
     buffer_append(out, l->at, size);
     l->at += size;
-    if (c == '\\' && memchr("dswDSW", next, 6) != NULL && peek(l, 0) == '-')
+    if (c == '\\' && memchr("dswDSW", next, 6) != nullptr && peek(l, 0) == '-')
         buffer_append(out, "\\", 1); /* in Java, [\w-.] has no range */
 }
 
@@ -191,7 +191,7 @@ const char *regex_from_posix(struct slice pattern, struct buffer *out)
     size_t item = 0;
     for (bool in_braces = false; l.at < l.end;) {
         int c = peek(&l, 0), next = peek(&l, 1);
-        const char *form = NULL;
+        const char *form = nullptr;
         if (l.quantified && (c == '*' || c == '{'))
             enclose(out, item);
         in_braces = c == '{' || (in_braces && c != '}');
@@ -202,8 +202,8 @@ const char *regex_from_posix(struct slice pattern, struct buffer *out)
             item = c == ')' && groups.count > 0 ? groups.items[--groups.count] : out->size;
         FOR_EACH (it, FORMS, ARRAY_COUNT(FORMS))
             form = c == (*it)[0][0] && next == (*it)[0][1] ? (*it)[1] : form;
-        size_t size = form != NULL || (c == '\\' && next >= 0) ? 2 : 1;
-        buffer_append_slice(out, form != NULL ? slice_from_text(form) : slice_of(l.at, size));
+        size_t size = form != nullptr || (c == '\\' && next >= 0) ? 2 : 1;
+        buffer_append_slice(out, form != nullptr ? slice_from_text(form) : slice_of(l.at, size));
         for (l.at += size; c == '[' && l.at < l.end;) {
             c = *l.at == ']' ? ']' : c;
             class_item_copy(&l, out);
@@ -219,8 +219,8 @@ static bool is_entangled(struct slice text)
     for (struct look l = {.at = text.data, .end = text.data + text.size}; l.at < l.end; l.at++) {
         int c = peek(&l, 0), next = peek(&l, 1);
         if ((c == '(' && (next == '*' || (next == '?' && peek(&l, 2) != ':'))) ||
-            (c == '\\' && strchr("123456789cgkQ", next) != NULL) ||
-            (c != '\\' && next == ']' && strchr("[^:.=", c) != NULL))
+            (c == '\\' && strchr("123456789cgkQ", next) != nullptr) ||
+            (c != '\\' && next == ']' && strchr("[^:.=", c) != nullptr))
             return true;
     }
     return false;

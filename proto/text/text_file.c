@@ -55,7 +55,7 @@ const char *text_decode(struct slice bytes, struct buffer *out)
     }
     out->data[out->size] = '\0';
     if (strlen((const char *)out->data) == out->size)
-        return NULL;
+        return nullptr;
     text_wipe(out);
     return "it is not a text file";
 }
@@ -79,9 +79,9 @@ const char *text_file_bytes(const char *path, struct buffer *out)
         got = read(fd, buffer_reserve(out, READ_BYTES), READ_BYTES);
         out->size += got > 0 ? (size_t)got : 0;
     } while (got > 0 ? out->size <= FILE_BYTES_MAX : got < 0 && errno == EINTR);
-    const char *error = got < 0 ? strerror(errno) : got > 0 ? "it is larger than 64 MiB" : NULL;
+    const char *error = got < 0 ? strerror(errno) : got > 0 ? "it is larger than 64 MiB" : nullptr;
     close(fd);
-    if (error != NULL)
+    if (error != nullptr)
         text_wipe(out);
     return error;
 }
@@ -90,7 +90,7 @@ const char *text_file_read(const char *path, struct buffer *out)
 {
     const char *error = text_file_bytes(path, out);
     struct buffer bytes = *out;
-    if (error == NULL)
+    if (error == nullptr)
         error = text_decode(buffer_slice(&bytes), out);
     text_wipe(&bytes);
     return error;
@@ -121,8 +121,8 @@ const char *text_json(struct arena *arena, struct slice text, const struct json 
     size_t stop;
     int number = 0;
     *out = json_read_until(arena, text, &stop);
-    if (*out != NULL)
-        return NULL;
+    if (*out != nullptr)
+        return nullptr;
     text.size = MIN(stop + 1, text.size);
     for (struct slice line; text_next_line(&text, &line);)
         number++;

@@ -31,7 +31,7 @@ const struct file_checksum *checksums_find(const struct checksums *c, const char
     FOR_EACH (file, c->files.items, c->files.count)
         if (strcmp(file->name, name) == 0)
             return file;
-    return NULL;
+    return nullptr;
 }
 
 /* The text ends with a NUL. */

@@ -46,7 +46,7 @@ static int add(void *arg, const struct journal_entry *entry)
     if (ends->bytes > JOURNAL_ENDS_BYTES_MAX)
         return -EFBIG;
     struct pieces *pieces = map_find(&ends->segments, key);
-    if (pieces == NULL) {
+    if (pieces == nullptr) {
         pieces = arena_need(&ends->arena, sizeof(*pieces));
         map_put(&ends->segments, key, pieces);
     }
@@ -70,7 +70,7 @@ int journal_ends_read(const struct fs *fs, const char *dir, struct journal_ends 
 
 void journal_ends_free(struct journal_ends *ends)
 {
-    if (ends == NULL)
+    if (ends == nullptr)
         return;
     MAP_FOR_EACH (entry, &ends->segments)
         vec_deinit(&((struct pieces *)entry->value)->of);
@@ -82,7 +82,7 @@ void journal_ends_free(struct journal_ends *ends)
 /* Returns the last piece that begins at or before `position`, or NULL. */
 static const struct piece *piece_floor(const struct pieces *pieces, int64_t position)
 {
-    size_t low = 0, high = pieces != NULL ? pieces->of.count : 0;
+    size_t low = 0, high = pieces != nullptr ? pieces->of.count : 0;
     while (low < high) {
         size_t middle = (low + high) / 2;
         if (pieces->of.items[middle].position <= position)
@@ -90,7 +90,7 @@ static const struct piece *piece_floor(const struct pieces *pieces, int64_t posi
         else
             high = middle;
     }
-    return low > 0 ? &pieces->of.items[low - 1] : NULL;
+    return low > 0 ? &pieces->of.items[low - 1] : nullptr;
 }
 
 static void forget_mark(struct pieces *pieces, int64_t mark)
@@ -110,7 +110,7 @@ int journal_ends_find(struct journal_ends *ends, const char *log_dir, int64_t ba
     struct pieces *pieces = map_find(&ends->segments, key_of(folder, base_offset, text));
     const struct piece *piece = piece_floor(pieces, position);
     *out = SLICE("");
-    if (piece == NULL || (size_t)(position - piece->position) >= piece->batches.size)
+    if (piece == nullptr || (size_t)(position - piece->position) >= piece->batches.size)
         return 0;
     log_mark_path(log_dir, piece->mark, path);
     if (access(path, F_OK) != 0) {

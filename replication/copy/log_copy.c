@@ -136,7 +136,7 @@ static size_t take_batches(const struct log_copy *c, struct slice bytes, struct 
     size_t size = 0;
     while (batch_next(&bytes, &batch, &h) > 0 && h.base_offset >= out->end_offset &&
            h.base_offset < INT64_MAX - INT32_MAX && batch_crc_matches(batch)) {
-        if (c->each != NULL)
+        if (c->each != nullptr)
             c->each(c->arg, &h);
         out->end_offset = batch_next_offset(&h);
         out->records += h.records_count;
@@ -161,7 +161,7 @@ static int64_t put_batches(struct copying *k, struct slice bytes, struct fs_file
                            int64_t *position, uint32_t *crc)
 {
     size_t size = take_batches(k->c, bytes, k->out);
-    int err = size > 0 && k->c->to != NULL
+    int err = size > 0 && k->c->to != nullptr
                   ? of_target(fs_write_at(k->c->fs, target, bytes.data, size, *position), k->out)
                   : 0;
     *crc = crc32c(*crc, bytes.data, size);
@@ -185,7 +185,7 @@ static int64_t next_of_journal(struct copying *k, const struct held *seg, struct
                                int64_t *position, uint32_t *crc)
 {
     struct slice bytes;
-    if (k->c->ends == NULL)
+    if (k->c->ends == nullptr)
         return 0;
     int err = journal_ends_find(k->c->ends, k->c->from, seg->base_offset, *position, &bytes);
     return err != 0 || bytes.size == 0 ? err : put_batches(k, bytes, target, position, crc);
@@ -218,7 +218,7 @@ static int copy_to_file(struct copying *k, const struct held *seg, bool *whole, 
     const struct fs *fs = k->c->fs;
     char path[FS_PATH_MAX];
     struct fs_file target = FS_FILE_NONE;
-    if (k->c->to == NULL)
+    if (k->c->to == nullptr)
         return copy_batches(k, seg, target, whole, crc);
     name_segment(k->c->to, seg->base_offset, path);
     int err = of_target(fs->open(fs->arg, path, FS_CREATE_NEW, &target), k->out);
@@ -237,7 +237,7 @@ static int copy_to_file(struct copying *k, const struct held *seg, bool *whole, 
 static const struct file_checksum *next_wanted(const struct copying *k)
 {
     size_t at = k->found.files.count;
-    return at < k->wanted.files.count ? &k->wanted.files.items[at] : NULL;
+    return at < k->wanted.files.count ? &k->wanted.files.items[at] : nullptr;
 }
 
 /* `next` is NULL for the last segment. */
@@ -250,23 +250,23 @@ static int copy_segment(struct copying *k, const struct held *seg, const struct 
     uint32_t crc = 0;
     name_segment(k->c->from, seg->base_offset, path);
     const char *name = last_name(path);
-    if (k->wanted.files.count > 0 && (wanted == NULL || strcmp(wanted->name, name) != 0))
-        return damage_in(wanted != NULL ? wanted->name : name, -EBADMSG, out);
+    if (k->wanted.files.count > 0 && (wanted == nullptr || strcmp(wanted->name, name) != 0))
+        return damage_in(wanted != nullptr ? wanted->name : name, -EBADMSG, out);
     int64_t records_before = out->records;
     out->end_offset = out->closed_end = seg->base_offset;
     out->written_ms =
         (int64_t)seg->status.st_mtim.tv_sec * 1000 + seg->status.st_mtim.tv_nsec / 1000000;
     int err = copy_to_file(k, seg, &whole, &crc);
     checksums_add(&k->found, name, crc);
-    int64_t offsets = (next != NULL ? next->base_offset : out->end_offset) - seg->base_offset;
+    int64_t offsets = (next != nullptr ? next->base_offset : out->end_offset) - seg->base_offset;
     if (out->records - records_before < offsets)
         out->compacted_ms = MAX(out->compacted_ms, out->written_ms);
-    bool differs = wanted != NULL && wanted->crc != crc;
+    bool differs = wanted != nullptr && wanted->crc != crc;
     if (!differs || !whole) /* otherwise any of its batches may be the damaged one */
         out->sound_bytes = out->bytes;
     if (err == 0 && differs)
         err = -EBADMSG;
-    if (err == 0 && next != NULL && out->end_offset != next->base_offset) {
+    if (err == 0 && next != nullptr && out->end_offset != next->base_offset) {
         out->gaps_end = next->base_offset;
         err = whole && out->end_offset < next->base_offset ? 0 : -EBADMSG;
     }
@@ -281,7 +281,7 @@ static bool is_sound(struct copying *k, const struct held *seg, const char *path
     uint32_t live_crc;
     if (checksum_of_file(k->c->fs, path, crc) != 0)
         return false;
-    if (noted != NULL)
+    if (noted != nullptr)
         return noted->crc == *crc;
     name_segment(k->c->from, seg->base_offset, live);
     return checksum_of_file(k->c->fs, live, &live_crc) == 0 && live_crc == *crc;
@@ -322,14 +322,14 @@ static int copy_segments(struct copying *k, bool links)
         const struct held *seg = &l.segments.items[i];
         int64_t left = k->bytes_max - k->out->bytes;
         bool last = i + 1 == l.segments.count || left <= seg->status.st_size;
-        const struct held *next = last ? NULL : seg + 1;
+        const struct held *next = last ? nullptr : seg + 1;
         if (!links || last || !link_segment(k, seg, next))
             err = copy_segment(k, seg, next);
         if (last)
             break;
     }
     listing_close(k->c->fs, &l);
-    if (err == 0 && next_wanted(k) != NULL)
+    if (err == 0 && next_wanted(k) != nullptr)
         err = damage_in(next_wanted(k)->name, -EBADMSG, k->out);
     return err;
 }
@@ -351,7 +351,7 @@ static int32_t newest_epoch(const struct log_copy *c)
     struct epochs epochs;
     snprintf(path, sizeof(path), "%s/" LOG_EPOCHS_FILE, c->from);
     epochs_init(&epochs, c->fs, path);
-    int32_t epoch = epochs_load(&epochs) == 0 ? epochs_latest(&epochs, NULL) : -1;
+    int32_t epoch = epochs_load(&epochs) == 0 ? epochs_latest(&epochs, nullptr) : -1;
     epochs_deinit(&epochs);
     return epoch;
 }
@@ -360,7 +360,7 @@ static int put_text(const struct log_copy *c, const char *name, const char *text
                     struct log_copied *out)
 {
     char path[FS_PATH_MAX];
-    if (c->to == NULL)
+    if (c->to == nullptr)
         return 0;
     snprintf(path, sizeof(path), "%s/%s", c->to, name);
     return of_target(fs_put_synced_text(c->fs, path, text), out);
@@ -380,7 +380,7 @@ static int copy_text(struct copying *k, const char *name)
         free(text);
     }
     err = err == -ENOENT && !k->out->write_failed ? 0 : err;
-    return damage_in(name, err == 0 && wanted != NULL && wanted->crc != crc ? -EBADMSG : err,
+    return damage_in(name, err == 0 && wanted != nullptr && wanted->crc != crc ? -EBADMSG : err,
                      k->out);
 }
 
@@ -405,7 +405,7 @@ static int copy_from_node(struct copying *k)
 {
     const struct log_copy *c = k->c;
     int32_t epoch = newest_epoch(c);
-    bool links = c->earlier != NULL && check_topic(c, c->earlier) == 0;
+    bool links = c->earlier != nullptr && check_topic(c, c->earlier) == 0;
     if (links && checksums_read(c->fs, c->earlier, &k->earlier) != 0)
         k->out->earlier_is_damaged = true;
     int err = copy_text(k, LOG_METADATA_FILE);
@@ -427,7 +427,7 @@ static int copying_end(struct copying *k, int err)
     checksums_deinit(&k->found);
     checksums_deinit(&k->wanted);
     checksums_deinit(&k->earlier);
-    if (c->to == NULL)
+    if (c->to == nullptr)
         return err;
     if (err == 0)
         err = of_target(SYNC(COPIED_NAMES, c->fs->sync_dir(c->fs->arg, c->to)), k->out);
@@ -440,7 +440,7 @@ int log_copy(const struct log_copy *c, struct log_copied *out)
     struct copying k = {.c = c, .out = out, .bytes_max = INT64_MAX};
     *out = (struct log_copied){0};
     int err = c->from_backup ? 0 : check_topic(c, c->from);
-    if (err == 0 && c->to != NULL && mkdir(c->to, 0755) != 0)
+    if (err == 0 && c->to != nullptr && mkdir(c->to, 0755) != 0)
         err = of_target(-errno, out);
     if (err != 0)
         return err;

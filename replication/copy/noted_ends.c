@@ -61,9 +61,9 @@ void noted_ends_read(struct noted_ends *ends, struct slice topic)
 {
     FOR_EACH (dir, ends->dirs, ends->count) {
         DIR *listing = opendir(dir->path);
-        if (listing == NULL)
+        if (listing == nullptr)
             continue;
-        for (const struct dirent *entry; (entry = readdir(listing)) != NULL;)
+        for (const struct dirent *entry; (entry = readdir(listing)) != nullptr;)
             folder_read(ends, dir->path, entry->d_name, topic);
         closedir(listing);
     }

@@ -139,7 +139,7 @@ static void disk_close(void *arg, struct fs_file file)
 {
     struct disk *d = arg;
     int64_t bytes =
-        d->below->unlinked_bytes != NULL ? d->below->unlinked_bytes(d->below->arg, file) : 0;
+        d->below->unlinked_bytes != nullptr ? d->below->unlinked_bytes(d->below->arg, file) : 0;
     if (bytes <= SMALL_BYTES) {
         d->below->close(d->below->arg, file);
     } else if (!leaves_freeing(d)) {
@@ -155,7 +155,7 @@ static void disk_close(void *arg, struct fs_file file)
 /* Opens a file that is about to lose its name, so that disk_close() frees it. */
 static bool keep(const struct disk *d, const char *path, struct fs_file *file)
 {
-    return d->below->unlinked_bytes != NULL &&
+    return d->below->unlinked_bytes != nullptr &&
            d->below->open(d->below->arg, path, FS_READ, file) == 0;
 }
 

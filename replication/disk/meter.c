@@ -30,12 +30,12 @@ struct meter_call *meter_begin(struct meter *m, int64_t now_us)
         if (atomic_compare_exchange_strong(&m->calls[at].began_us, &none, now_us))
             return &m->calls[at];
     }
-    return NULL;
+    return nullptr;
 }
 
 void meter_end(struct meter_call *call)
 {
-    if (call != NULL)
+    if (call != nullptr)
         atomic_store_explicit(&call->began_us, 0, memory_order_release);
 }
 

@@ -100,7 +100,7 @@ int64_t pieces_read(struct disk *d, struct fs_file file, uint8_t *out, int64_t s
 
 void pieces_write_out(struct disk *d, struct fs_file file, int64_t position, int64_t size)
 {
-    while (size > 0 && d->below->write_out != NULL && atomic_load(&d->pieces.on)) {
+    while (size > 0 && d->below->write_out != nullptr && atomic_load(&d->pieces.on)) {
         struct pieces_turn turn;
         pieces_turn_begin(d, &turn);
         int64_t bytes = piece_of(&turn, size);
@@ -199,7 +199,7 @@ static bool free_piece(struct disk *d, struct fs_file file, int64_t size, int64_
 static int sync_removal(struct disk *d, char *path)
 {
     int err = -ENOENT;
-    for (char *slash; err == -ENOENT && (slash = strrchr(path, '/')) != NULL && slash > path;) {
+    for (char *slash; err == -ENOENT && (slash = strrchr(path, '/')) != nullptr && slash > path;) {
         *slash = '\0';
         err = SYNC(REMOVAL_BEFORE_PIECES, d->fs.sync_dir(d, path));
     }
@@ -222,7 +222,7 @@ void pieces_free(struct disk *d, struct fs_file file, int64_t bytes)
     int64_t size = MIN(d->below->size(d->below->arg, file), bytes);
     bool goes_on = pieces_paces_freeing(d);
     if (goes_on && size > piece)
-        goes_on = d->below->take_unlinked != NULL &&
+        goes_on = d->below->take_unlinked != nullptr &&
                   d->below->take_unlinked(d->below->arg, &file, path) == 0 &&
                   sync_removal(d, path) == 0;
     while (goes_on && size > piece) {

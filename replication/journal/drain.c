@@ -31,7 +31,7 @@ static bool settle_next(struct drain *d, int64_t *sync_us)
     int64_t began_us = clock_monotonic_us();
     d->segments.items[i].err = SYNC(DRAIN, owed_settle(d->segments.items[i].seg));
     *sync_us = clock_monotonic_us() - began_us;
-    if (atomic_fetch_add(&d->done, 1) + 1 == d->segments.count && d->waiting != NULL)
+    if (atomic_fetch_add(&d->done, 1) + 1 == d->segments.count && d->waiting != nullptr)
         rest_cut(d->waiting);
     return true;
 }
@@ -70,7 +70,7 @@ int drain_await(struct drain *d, int threads)
     for (int64_t sync_us = 0; settle_next(d, &sync_us);)
         continue;
     FOR_EACH (thread, d->threads.items, (ptrdiff_t)d->threads.count)
-        pthread_join(*thread, NULL);
+        pthread_join(*thread, nullptr);
     vec_deinit(&d->threads);
     FOR_EACH (s, d->segments.items, (ptrdiff_t)d->segments.count)
         if (s->err != 0 && (err == 0 || fs_error_passes(err)))

@@ -69,13 +69,13 @@ int journal_entry_next(struct slice *rest, struct journal_entry *entry)
     struct wire_reader r;
     if (rest->size == 0)
         return 0;
-    wire_reader_init(&r, *rest, NULL);
+    wire_reader_init(&r, *rest, nullptr);
     entry->mark = wire_get_i64(&r);
     entry->segment = wire_get_i64(&r);
     entry->position = wire_get_i64(&r);
     size_t size = wire_get_u32(&r), name_size = (uint8_t)wire_get_i8(&r);
     const uint8_t *name = wire_take(&r, name_size + size);
-    if (name == NULL || name_size == 0 || memchr(name, '/', name_size) != NULL ||
+    if (name == nullptr || name_size == 0 || memchr(name, '/', name_size) != nullptr ||
         entry->position < JOURNAL_LAYOUT || entry->position > INT32_MAX)
         return -EBADMSG;
     entry->folder = slice_of(name, name_size);

@@ -150,7 +150,7 @@ int journal_open(const struct journal_place *place, int64_t bytes_max,
     struct journal *j = mem_zalloc(sizeof(*j));
     j->block.capacity = JOURNAL_BLOCK_BYTES_MAX;
     j->block.data = aligned_alloc(HUGE_PAGE, j->block.capacity);
-    CHECK(j->block.data != NULL);
+    CHECK(j->block.data != nullptr);
     /* A disk takes only so many separate pages in one write. */
     (void)madvise(j->block.data, j->block.capacity, MADV_HUGEPAGE);
     j->place = *place;
@@ -172,7 +172,7 @@ int journal_open(const struct journal_place *place, int64_t bytes_max,
         err = SYNC(JOURNAL_NAME, fs->sync_dir(fs->arg, place->dir));
     if (err == 0)
         err = place->note(place->arg, j->header.id);
-    *out = err == 0 ? j : NULL;
+    *out = err == 0 ? j : nullptr;
     if (err != 0)
         journal_free(j);
     return err;
@@ -211,7 +211,7 @@ int journal_close(struct journal *j)
 
 void journal_free(struct journal *j)
 {
-    if (j == NULL)
+    if (j == nullptr)
         return;
     drain_drop(&j->next);
     if (j->file.fd >= 0)
@@ -247,7 +247,7 @@ static struct journal_entry entry_of(const struct log_flush *flush)
     const struct segment *seg = flush->segments[0];
     const char *end = strrchr(seg->path, '/');
     const char *slash = memrchr(seg->path, '/', (size_t)(end - seg->path));
-    const char *name = slash != NULL ? slash + 1 : seg->path;
+    const char *name = slash != nullptr ? slash + 1 : seg->path;
     return (struct journal_entry){.folder = slice_of(name, (size_t)(end - name)),
                                   .mark = flush->mark,
                                   .segment = seg->base_offset,
@@ -400,7 +400,7 @@ static bool end_add(struct journal *j, const struct log_flush *flush)
     struct journal_entry entry = entry_of(flush);
     if (!has_room(j, flush, journal_entry_size(&entry)) || !batches_add(j, seg, &entry))
         return false;
-    if (j->fullest == NULL || seg->piled_bytes > j->fullest->piled_bytes)
+    if (j->fullest == nullptr || seg->piled_bytes > j->fullest->piled_bytes)
         j->fullest = seg;
     drain_later(j, seg);
     return true;
@@ -413,7 +413,7 @@ bool journal_add(struct journal *j, const struct log_flush *flush)
     if ((int64_t)j->block.size >= ring_block_bytes(&j->ring))
         block_write(j);
     size_t size = j->block.size;
-    bool added = flush->changes != NULL ? changes_add(j, flush) : end_add(j, flush);
+    bool added = flush->changes != nullptr ? changes_add(j, flush) : end_add(j, flush);
     if (added)
         j->commit.entries++;
     else
@@ -449,7 +449,7 @@ static int commit_sync(struct journal *j)
                   thread_start(&thread, &FLUSH, "journal-names", names_sync, j) == 0;
     int err = fs_error_final(SYNC(JOURNAL_COMMIT, fs->sync(fs->arg, j->file)));
     if (beside)
-        pthread_join(thread, NULL);
+        pthread_join(thread, nullptr);
     else if (j->commit.has_new_log)
         names_sync(j);
     return err;
@@ -519,9 +519,9 @@ int64_t journal_erase(struct journal *j, int64_t now_ms)
 void journal_write_behind(struct journal *j, int64_t bytes_min)
 {
     struct segment *seg = j->fullest;
-    if (seg == NULL || seg->piled_bytes < MAX(BEHIND_UNITS * j->ring.unit, bytes_min))
+    if (seg == nullptr || seg->piled_bytes < MAX(BEHIND_UNITS * j->ring.unit, bytes_min))
         return;
-    j->fullest = NULL;
+    j->fullest = nullptr;
     seg->piled_bytes = 0;
     file_cache_write_back(seg->files, &seg->log);
 }
@@ -540,7 +540,7 @@ void journal_drain_begin(struct journal *j, struct drain *drain)
     *drain = j->next;
     j->next = (struct drain){0};
     j->drained = j->ring;
-    j->fullest = NULL;
+    j->fullest = nullptr;
     j->drains++;
     j->undrained = false;
 }

@@ -65,7 +65,7 @@ static int run_of(struct replay *r, const struct journal_entry *entry, struct ru
     r->key.size = 0;
     buffer_append(&r->key, numbers, sizeof(numbers));
     buffer_append_slice(&r->key, entry->folder); /* successors of version 2's marks can be equal */
-    if ((*out = map_find(&r->runs, buffer_slice(&r->key))) != NULL)
+    if ((*out = map_find(&r->runs, buffer_slice(&r->key))) != nullptr)
         return 0;
     snprintf(dir, sizeof(dir), "%s/" SLICE_FMT, r->place->dir, SLICE_ARG(entry->folder));
     struct segment *seg = segment_new(fs, dir, entry->segment);
@@ -79,7 +79,7 @@ static int run_of(struct replay *r, const struct journal_entry *entry, struct ru
     else
         segment_unref(seg);
     *out = mem_zalloc(sizeof(**out));
-    (*out)->seg = err == 0 ? seg : NULL;
+    (*out)->seg = err == 0 ? seg : nullptr;
     (void)map_put(&r->runs, buffer_slice(&r->key), *out);
     return err == -ENOENT || err == -ENOTDIR ? 0 : err;
 }
@@ -145,7 +145,7 @@ static int entry_compare(struct replay *r, struct segment *seg, const struct jou
 static void layout_take(struct replay *r, const struct journal_entry *entry, int64_t number)
 {
     struct folder *f = map_find(&r->folders, entry->folder);
-    if (f == NULL)
+    if (f == nullptr)
         (void)map_put(&r->folders, entry->folder, f = mem_zalloc(sizeof(*f)));
     if (f->mark != entry->mark && number < f->number)
         return;
@@ -165,7 +165,7 @@ static int entries_use(struct replay *r, struct slice rest, int64_t number)
     while (err == 0 && (found = journal_entry_next(&rest, &entry)) > 0)
         if (entry.position == JOURNAL_LAYOUT)
             layout_take(r, &entry, number);
-        else if ((err = run_of(r, &entry, &run)) == 0 && run->seg != NULL)
+        else if ((err = run_of(r, &entry, &run)) == 0 && run->seg != nullptr)
             err = r->each ? entry_compare(r, run->seg, &entry) : entry_write(r, run, &entry);
     if (found < 0)
         r->damage = "an entry is not understood";
@@ -216,7 +216,7 @@ static int blocks_use(struct replay *r, int64_t noted_id)
 {
     int64_t unit = r->place->unit, end = r->place->fs->size(r->place->fs->arg, r->file);
     int err = end < 0 ? (int)end : header_load(r, noted_id);
-    if (r->each != NULL && r->damage != NULL && end > unit)
+    if (r->each != nullptr && r->damage != nullptr && end > unit)
         return -EBADMSG; /* only a start knows the id by which the blocks are found */
     if (end < r->header.file_size)
         r->damage = "it is cut short";
@@ -226,7 +226,7 @@ static int blocks_use(struct replay *r, int64_t noted_id)
         for (; cached + UNCACHE_BYTES <= at; cached += UNCACHE_BYTES)
             r->place->fs->uncache(r->place->fs->arg, r->file, cached, UNCACHE_BYTES);
     }
-    if (r->damage == NULL &&
+    if (r->damage == nullptr &&
         !journal_is_whole(r->header.first_number, r->numbers.items, r->numbers.count))
         r->damage = "a block is damaged";
     return err;
@@ -263,7 +263,7 @@ static int file_use(struct replay *r, int64_t noted_id)
 static bool is_partition(const char *name)
 {
     const char *dash = strrchr(name, '-');
-    return dash != NULL && dash[1] != '\0' && dash[1 + strspn(dash + 1, "0123456789")] == '\0';
+    return dash != nullptr && dash[1] != '\0' && dash[1 + strspn(dash + 1, "0123456789")] == '\0';
 }
 
 static int note_mark(void *arg, const char *name)
@@ -273,7 +273,7 @@ static int note_mark(void *arg, const char *name)
     if (!log_parse_mark(name, &mark))
         return 0;
     int64_t owner = mark / LOG_MARKS_APART, *last = map_find(&r->marks, MAP_KEY(owner));
-    if (last == NULL)
+    if (last == nullptr)
         (void)map_put(&r->marks, MAP_KEY(owner), last = mem_zalloc(sizeof(*last)));
     *last = MAX(*last, mark);
     return 0;
@@ -301,7 +301,7 @@ static bool is_found(const struct replay *r, int64_t mark)
 {
     int64_t owner = mark / LOG_MARKS_APART;
     const int64_t *last = map_find(&r->marks, MAP_KEY(owner));
-    return last != NULL && *last >= mark;
+    return last != nullptr && *last >= mark;
 }
 
 typedef int folder_step(struct replay *r, struct folder *f, const struct restoring *restoring);
@@ -313,12 +313,12 @@ static int folders_each(struct replay *r, folder_step *step)
     int most = 0;
     MAP_FOR_EACH (each, &r->folders) {
         struct folder *f = each->value;
-        if (f->layout.metadata == NULL || MUTANT(MUTANT_LAYOUTS_IGNORED))
+        if (f->layout.metadata == nullptr || MUTANT(MUTANT_LAYOUTS_IGNORED))
             continue;
         snprintf(dir, sizeof(dir), "%s/" SLICE_FMT, r->place->dir, SLICE_ARG(each->key));
         struct restoring restoring = {r->place->fs, dir, f->mark, &f->layout, is_found(r, f->mark)};
         int result = step(r, f, &restoring);
-        if (result < 0 && r->each == NULL)
+        if (result < 0 && r->each == nullptr)
             LOG_ERROR("cannot write an entry of the journal", "dir=%s reason=\"%s\"", dir,
                       strerror(-result));
         if (result < 0)
@@ -425,7 +425,7 @@ int journal_replay(const struct journal_place *place, int64_t noted_id)
         err = drain_await(&r.drain, place->threads);
     replay_deinit(&r);
     /* Without the note, a crash has cut the journal's creation short. */
-    if (err == 0 && r.damage != NULL && (noted_id != 0 || r.header.id != 0))
+    if (err == 0 && r.damage != nullptr && (noted_id != 0 || r.header.id != 0))
         err = doubt(place, r.damage);
     if (err == 0)
         err = journal_remove(place, noted_id != 0);
@@ -461,6 +461,6 @@ int journal_each_lacking(const struct fs *fs, const char *dir, journal_visit *ea
 {
     int state, found = compare(fs, dir, each, arg, &state);
     if (found == 0 && state == RESTORING_LACKS_FILES)
-        found = compare(fs, dir, visit_none, NULL, &state);
+        found = compare(fs, dir, visit_none, nullptr, &state);
     return found == 0 && state == RESTORING_LACKS_FILES ? -ESTALE : found;
 }

@@ -46,8 +46,8 @@ static int parse(struct epochs *e, const char *text)
             !take_number(&text, '\n', &start))
             return -EBADMSG;
         const struct epoch_entry *last =
-            e->entries.count > 0 ? &e->entries.items[e->entries.count - 1] : NULL;
-        if (last != NULL && (epoch <= last->epoch || start < last->start_offset))
+            e->entries.count > 0 ? &e->entries.items[e->entries.count - 1] : nullptr;
+        if (last != nullptr && (epoch <= last->epoch || start < last->start_offset))
             return -EBADMSG;
         struct epoch_entry entry = {(int32_t)epoch, start};
         vec_push(&e->entries, entry);
@@ -135,7 +135,7 @@ static int store_or_restore(struct epochs *e, struct saved old)
 
 bool epochs_note(struct epochs *e, int32_t epoch, int64_t start_offset)
 {
-    if (epoch < 0 || epochs_latest(e, NULL) == epoch)
+    if (epoch < 0 || epochs_latest(e, nullptr) == epoch)
         return false;
     while (e->entries.count > 0) {
         const struct epoch_entry *last = &e->entries.items[e->entries.count - 1];
@@ -144,7 +144,7 @@ bool epochs_note(struct epochs *e, int32_t epoch, int64_t start_offset)
         e->entries.count--;
     }
     struct epoch_entry entry = {epoch, start_offset};
-    if (epochs_latest(e, NULL) != epoch)
+    if (epochs_latest(e, nullptr) != epoch)
         vec_push(&e->entries, entry);
     return true;
 }
@@ -186,8 +186,8 @@ int epochs_clear(struct epochs *e)
 int32_t epochs_latest(const struct epochs *e, int64_t *start_offset)
 {
     const struct epoch_entry *last =
-        e->entries.count > 0 ? &e->entries.items[e->entries.count - 1] : NULL;
-    if (start_offset != NULL)
+        e->entries.count > 0 ? &e->entries.items[e->entries.count - 1] : nullptr;
+    if (start_offset != nullptr)
         *start_offset = last ? last->start_offset : -1;
     return last ? last->epoch : -1;
 }

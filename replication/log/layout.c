@@ -45,13 +45,13 @@ static void segment_add(struct layout *l, int64_t base)
 int layout_merge(struct layout *l, struct slice bytes)
 {
     struct wire_reader r;
-    wire_reader_init(&r, bytes, NULL);
+    wire_reader_init(&r, bytes, nullptr);
     unsigned flags = (uint8_t)wire_get_i8(&r);
     int64_t end_offset = wire_get_i64(&r), segment = wire_get_i64(&r), position = wire_get_i64(&r);
     size_t size = (uint16_t)wire_get_i16(&r);
     const uint8_t *text = wire_take(&r, size + 1); /* with the count that follows it */
-    const uint8_t *bases = text != NULL ? wire_take(&r, 8 * (size_t)text[size]) : NULL;
-    if (bases == NULL || wire_remaining(&r) % EPOCH_SIZE != 0 || flags > LAYOUT_FLAGS ||
+    const uint8_t *bases = text != nullptr ? wire_take(&r, 8 * (size_t)text[size]) : nullptr;
+    if (bases == nullptr || wire_remaining(&r) % EPOCH_SIZE != 0 || flags > LAYOUT_FLAGS ||
         end_offset <= 0 || segment < 0 || position < 0)
         return -EBADMSG;
     l->flags |= flags;

@@ -183,7 +183,7 @@ enum error_code log_read_error(struct log *log, const char *what, int err)
 
 void log_close(struct log *log)
 {
-    if (log == NULL)
+    if (log == nullptr)
         return;
     FOR_EACH (seg, log->segments.items, (ptrdiff_t)log->segments.count) {
         (void)!held_end(*seg); /* what was flushed is in the journal, too */
@@ -294,7 +294,7 @@ enum log_producer_check log_check_producer(struct log *log, const struct batch_h
 int64_t log_producer_last_offset(const struct log *log, int64_t producer_id)
 {
     const struct producer *p = map_find(&log->producers.by_id, MAP_KEY(producer_id));
-    return p != NULL && p->batches_count > 0 ? producer_last_offset(p) : -1;
+    return p != nullptr && p->batches_count > 0 ? producer_last_offset(p) : -1;
 }
 
 int log_store_snapshot(struct log *log)

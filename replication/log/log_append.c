@@ -132,7 +132,7 @@ int log_note_producer(struct log *log, struct segment *seg, const struct batch_h
         return 0;
     }
     bool aborts = producers_end_txn(&log->producers, h, &marker, now_ms, &aborted);
-    return aborts && seg != NULL ? txn_index_append(&seg->txns, aborted) : 0;
+    return aborts && seg != nullptr ? txn_index_append(&seg->txns, aborted) : 0;
 }
 
 /* Writes the epochs' file, so that the next flush makes the epochs durable together with their
@@ -234,7 +234,7 @@ enum error_code log_append(struct log *log, uint8_t *batch, size_t size, int32_t
     h.base_offset = offset;
     h.leader_epoch = leader_epoch;
     batch_set_offset_and_epoch(batch, offset, leader_epoch);
-    if (epochs_latest(&log->epochs, NULL) < leader_epoch) {
+    if (epochs_latest(&log->epochs, nullptr) < leader_epoch) {
         enum error_code err = log_begin_epoch(log, leader_epoch);
         if (err != ERR_NONE)
             return err;
@@ -323,7 +323,7 @@ static enum error_code before_batch(struct log *log, const struct batch_header *
         if (err == ERR_NONE && must_roll(log, h, batch_size(h), now_ms))
             err = log_roll(log, base, now_ms);
     }
-    if (err == ERR_NONE && epochs_latest(&log->epochs, NULL) != h->leader_epoch) {
+    if (err == ERR_NONE && epochs_latest(&log->epochs, nullptr) != h->leader_epoch) {
         err = flush_run(log, run, now_ms);
         /* The epoch begins at the end of this log, not at this batch, because the records between
          * may have been removed by compaction. If a follower has other records there, it must learn

@@ -25,11 +25,11 @@ void log_flush_drop(struct log_flush *flush)
     for (int i = 0; i < flush->segments_count; i++)
         segment_unpin(flush->segments[i]);
     flush->segments_count = 0;
-    if (flush->changes == NULL)
+    if (flush->changes == nullptr)
         return;
     buffer_deinit(&flush->changes->layout);
     free(flush->changes);
-    flush->changes = NULL;
+    flush->changes = nullptr;
 }
 
 bool log_flush_is_due(const struct log *log, int64_t waited_ms)
@@ -169,7 +169,7 @@ enum error_code log_flush_end(struct log *log, struct log_flush *flush, int sync
     /* The sync may have marked a segment as indexed after the truncation changed its indexes. */
     for (int i = 0; cut && i < flush->segments_count; i++)
         atomic_store(&((struct segment *)flush->segments[i])->indexed, false);
-    if (!cut && sync_error == 0 && (flush->mark == 0 || flush->changes != NULL))
+    if (!cut && sync_error == 0 && (flush->mark == 0 || flush->changes != nullptr))
         end_files(log, flush);
     if (!cut && sync_error == 0 && flush->segments_count > 0)
         ((struct segment *)flush->segments[flush->segments_count - 1])->flushed_size =

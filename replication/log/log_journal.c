@@ -62,7 +62,7 @@ bool log_has_mark(const struct log *log)
 static int name_anew(const struct fs *fs, const char *from, const char *to)
 {
     struct fs_file file;
-    int err = from != NULL ? fs->rename(fs->arg, from, to) : -ENOENT;
+    int err = from != nullptr ? fs->rename(fs->arg, from, to) : -ENOENT;
     if (err == -ENOENT && (err = fs->open(fs->arg, to, FS_CREATE, &file)) == 0)
         fs->close(fs->arg, file);
     return err;
@@ -76,7 +76,7 @@ void log_join_journal(struct log *log, int64_t mark)
     mark = log->left_mark != 0 ? log->left_mark : mark;
     left_path(log, mark, left);
     log_mark_path(log->dir, mark, path);
-    if (name_anew(log->fs, log->left_mark != 0 ? left : NULL, path) != 0)
+    if (name_anew(log->fs, log->left_mark != 0 ? left : nullptr, path) != 0)
         return;
     log->journal_mark = mark;
     log->left_mark = 0;

@@ -30,12 +30,12 @@ bool log_is_checkpointed(const struct log *log)
 
 const struct segment *log_last_deleted(const struct log *log)
 {
-    return log->deleted.count > 0 ? log->deleted.items[log->deleted.count - 1].segment : NULL;
+    return log->deleted.count > 0 ? log->deleted.items[log->deleted.count - 1].segment : nullptr;
 }
 
 bool log_is_compacting(const struct log *log)
 {
-    return log->compaction != NULL;
+    return log->compaction != nullptr;
 }
 
 uint64_t log_swaps(const struct log *log)

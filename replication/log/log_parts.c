@@ -31,7 +31,7 @@ struct segment *log_segment_at(const struct log *log, int64_t offset)
 struct segment *log_segment_after(const struct log *log, const struct segment *seg)
 {
     size_t next = log_segment_floor(log, seg->base_offset) + 1;
-    return next < log->segments.count ? log->segments.items[next] : NULL;
+    return next < log->segments.count ? log->segments.items[next] : nullptr;
 }
 
 struct segment *log_active_segment(const struct log *log)
@@ -46,7 +46,7 @@ const struct epochs *log_epochs(const struct log *log)
 
 const struct epochs *log_sure_epochs(const struct log *log)
 {
-    return log->epochs_unsure ? NULL : &log->epochs;
+    return log->epochs_unsure ? nullptr : &log->epochs;
 }
 
 const struct producers *log_producers(const struct log *log)

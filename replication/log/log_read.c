@@ -13,14 +13,14 @@
  * marks. */
 static const struct log_mark *mark_find(const struct log *log, int64_t offset)
 {
-    const struct log_mark *found = NULL;
+    const struct log_mark *found = nullptr;
     for (uint64_t i = log->marks_end; i > log->marks_begin; i--) {
         const struct log_mark *mark = &log->marks[(i - 1) % LOG_MARKS];
         if (mark->last_offset < offset)
             return found;
         found = mark;
     }
-    return found != NULL && found->base_offset <= offset ? found : NULL;
+    return found != nullptr && found->base_offset <= offset ? found : nullptr;
 }
 
 /* Finds the first batch of `seg` with last offset >= offset. Returns 1, 0 if there is none
@@ -31,7 +31,7 @@ static int find_batch(struct log *log, struct segment *seg, int64_t offset, int6
     struct batch_header h;
     if (seg == log_active(log) && offset < seg->end_offset) {
         const struct log_mark *mark = mark_find(log, offset);
-        if (mark != NULL) {
+        if (mark != nullptr) {
             *position = mark->position;
             *base_offset = mark->base_offset;
             return 1;
@@ -46,8 +46,8 @@ void log_check_recent(struct log *log, int64_t offset)
 {
     const struct log_mark *mark = mark_find(log, offset);
     struct batch_header h;
-    if (mark != NULL && (segment_header_at(log_active(log), mark->position, &h) <= 0 ||
-                         h.base_offset != mark->base_offset))
+    if (mark != nullptr && (segment_header_at(log_active(log), mark->position, &h) <= 0 ||
+                            h.base_offset != mark->base_offset))
         log_clear_marks(log); /* find_batch() then walks the file, and reports what is wrong */
 }
 
@@ -156,7 +156,7 @@ enum error_code log_read(struct log *log, int64_t offset, const struct log_read_
     if (offset >= limit)
         return ERR_NONE;
 
-    struct segment *seg = NULL;
+    struct segment *seg = nullptr;
     int64_t start = 0, base_offset = 0, stop;
     int found = 0;
     for (size_t i = log_segment_floor(log, offset); found == 0 && i < log->segments.count; i++) {
@@ -181,7 +181,7 @@ enum error_code log_read(struct log *log, int64_t offset, const struct log_read_
         out->end_offset = last_end_offset(log, seg, start, start + out->range.size);
     out->truncations = log->truncations;
     out->purges = log_purges(log);
-    if (out->range.bytes == NULL && !is_new(log, base_offset, limits->new_since_ms))
+    if (out->range.bytes == nullptr && !is_new(log, base_offset, limits->new_since_ms))
         out->unchecked_size = out->range.size;
     out->unchecked_offset = base_offset;
     return ERR_NONE;
@@ -201,7 +201,7 @@ int64_t log_read_end_offset(const struct log_read *read)
 {
     if (read->tiered_end > 0)
         return read->tiered_end;
-    if (read->range.bytes != NULL)
+    if (read->range.bytes != nullptr)
         return batches_end_offset(slice_of(read->range.bytes, (size_t)read->range.size));
     struct segment *seg = read->range.owner;
     struct batch_header next;
@@ -220,7 +220,7 @@ static int64_t rough_position(struct log *log, struct segment *seg, int64_t offs
         return seg->size;
     if (seg == log_active(log)) {
         const struct log_mark *mark = mark_find(log, offset);
-        if (mark != NULL)
+        if (mark != nullptr)
             return mark->position;
     }
     bool found = index_floor(&seg->offsets, offset - seg->base_offset, &entry) > 0;
@@ -441,7 +441,7 @@ static int64_t newest_kept(struct log *log, struct segment *seg, int64_t *offset
 
 int64_t log_max_timestamp(struct log *log, int64_t *offset)
 {
-    struct segment *best = NULL;
+    struct segment *best = nullptr;
     int64_t newest_ms = -1, at = -1, position, record_time;
     *offset = -1;
     for (size_t i = log->segments.count; i-- > 0;) {
@@ -455,7 +455,7 @@ int64_t log_max_timestamp(struct log *log, int64_t *offset)
     }
     struct batch_header h;
     struct slice batch;
-    if (best != NULL && segment_find(best, *offset, &position, &h) > 0 &&
+    if (best != nullptr && segment_find(best, *offset, &position, &h) > 0 &&
         load_batch(log, best, position, &h, &batch) == 0 &&
         log_find_in_batch(batch, &h, newest_ms, log->start_offset, &at, &record_time) > 0)
         *offset = at;

@@ -91,7 +91,7 @@ enum error_code log_check_repeat(struct log *log, struct slice batch, const stru
     const struct producer *p = map_find(&log->producers.by_id, MAP_KEY(h->producer_id));
     struct repeat r = {.batch = batch, .header = h, .body = SLICE_NULL};
     int differs = 0;
-    for (int i = 0; differs == 0 && p != NULL && i < p->batches_count; i++)
+    for (int i = 0; differs == 0 && p != nullptr && i < p->batches_count; i++)
         differs = batches_differ(log, &r, &p->batches[i]);
     if (differs <= 0)
         return differs == 0 ? ERR_NONE : ERR_KAFKA_STORAGE_ERROR;

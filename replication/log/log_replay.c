@@ -9,7 +9,7 @@
 
 int log_check_canceled(const struct log *log)
 {
-    return log->config.canceled != NULL && atomic_load(log->config.canceled) ? -ECANCELED : 0;
+    return log->config.canceled != nullptr && atomic_load(log->config.canceled) ? -ECANCELED : 0;
 }
 
 int log_each_header(struct log *log, int64_t from,
@@ -51,7 +51,7 @@ static int replay_producer(void *arg, const struct log_found *found)
     }
     if (err != 0)
         return err;
-    struct segment *seg = h->base_offset >= replay->txns_from ? found->segment : NULL;
+    struct segment *seg = h->base_offset >= replay->txns_from ? found->segment : nullptr;
     err = log_note_producer(replay->log, seg, h, batch, replay->now_ms);
     return fs_error_passes(err) ? 0 : err;
 }

@@ -33,7 +33,7 @@ struct syncs {
 static int sync_do(enum sync_kind kind, const struct log *log, struct segment *seg)
 {
     char path[FS_PATH_MAX];
-    const struct fs *fs = seg != NULL ? seg->fs : log->fs;
+    const struct fs *fs = seg != nullptr ? seg->fs : log->fs;
     switch (kind) {
     case BATCHES:
         return segment_sync_batches(seg);
@@ -44,7 +44,7 @@ static int sync_do(enum sync_kind kind, const struct log *log, struct segment *s
     case TXNS:
         return SYNC(FLUSH_TXNS, txn_index_sync(&seg->txns));
     case FOLDER:
-        fs_folder_of(seg != NULL ? seg->path : log->epochs.path, path);
+        fs_folder_of(seg != nullptr ? seg->path : log->epochs.path, path);
         return SYNC(FLUSH_NAMES, fs->sync_dir(fs->arg, path));
     case METADATA:
         log_path(log, LOG_METADATA_FILE, path);
@@ -84,7 +84,7 @@ static int run_all(struct syncs *all, int helpers)
         sync_run(&all->of[0]);
     FOR_EACH (s, all->of, all->count)
         if (s->started)
-            pthread_join(s->thread, NULL);
+            pthread_join(s->thread, nullptr);
     FOR_EACH (s, all->of, all->count) {
         /* One at a time, they need fewer descriptors. */
         if (err == 0 && s > all->of && (!s->started || fs_is_short(s->err)))
@@ -103,7 +103,7 @@ static int run_all(struct syncs *all, int helpers)
 static int sync_files(const struct log *log, const struct log_flush *flush)
 {
     struct syncs all = {.log = log};
-    struct segment *seg = NULL;
+    struct segment *seg = nullptr;
     bool sealed = false;
     for (int i = 0; i < flush->segments_count; i++) {
         seg = flush->segments[i];
@@ -114,9 +114,9 @@ static int sync_files(const struct log *log, const struct log_flush *flush)
             all.unnamed[all.unnamed_count++] = seg;
     }
     if (flush->first)
-        add(&all, METADATA, PARENT, NULL);
+        add(&all, METADATA, PARENT, nullptr);
     else if (flush->epochs)
-        add(&all, EPOCHS, EPOCHS, NULL);
+        add(&all, EPOCHS, EPOCHS, nullptr);
     /* After a sealed one, the next may come through the journal, and the indexes need names. */
     if (all.unnamed_count > 0 || sealed || flush->epochs)
         add(&all, FOLDER, FOLDER, seg);
@@ -138,7 +138,7 @@ int log_sync_segment(struct segment *seg)
     if (err != 0)
         return err;
     file_cache_wrote(seg->files, &seg->log); /* it may be new, or cut by an earlier process */
-    err = sync_files(NULL, &(struct log_flush){.segments = {seg}, .segments_count = 1});
+    err = sync_files(nullptr, &(struct log_flush){.segments = {seg}, .segments_count = 1});
     segment_release(seg);
     return err;
 }

@@ -109,7 +109,7 @@ enum error_code log_truncate(struct log *log, int64_t offset, int64_t now_ms)
         if (err != 0)
             return log_disk_error(log, "note truncation", err);
         log->truncations++;
-        log->compaction = NULL;
+        log->compaction = nullptr;
         log_clear_marks(log);
         log_remove_snapshots(log, offset + 1, INT64_MAX);
         err = cut_segments(log, offset);
@@ -154,7 +154,7 @@ enum error_code log_truncate_fully(struct log *log, int64_t offset)
     if (err != 0) /* nothing has changed yet */
         return log_disk_error(log, "note truncation", err);
     log->truncations++;
-    log->compaction = NULL;
+    log->compaction = nullptr;
     log_remove_snapshots(log, 0, INT64_MAX);
     while (err == 0 && log->segments.count > 0)
         err = remove_last(log);

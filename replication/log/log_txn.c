@@ -15,12 +15,12 @@ void log_each_producer(struct log *log, void (*each)(void *arg, const struct log
     MAP_FOR_EACH (entry, &log->producers.by_id) {
         const struct producer *p = entry->value;
         const struct producer_batch *last =
-            p->batches_count > 0 ? &p->batches[p->batches_count - 1] : NULL;
+            p->batches_count > 0 ? &p->batches[p->batches_count - 1] : nullptr;
         struct log_producer out = {
             .id = p->id,
-            .last_timestamp = last != NULL ? last->timestamp : -1,
+            .last_timestamp = last != nullptr ? last->timestamp : -1,
             .txn_first_offset = p->txn_first_offset,
-            .last_sequence = last != NULL ? last->last_sequence : -1,
+            .last_sequence = last != nullptr ? last->last_sequence : -1,
             .coordinator_epoch = p->coordinator_epoch,
             .epoch = p->epoch,
         };
@@ -30,26 +30,26 @@ void log_each_producer(struct log *log, void (*each)(void *arg, const struct log
 
 bool log_knows_producer(const struct log *log, int64_t producer_id)
 {
-    return find(log, producer_id) != NULL;
+    return find(log, producer_id) != nullptr;
 }
 
 bool log_txn_is_open(const struct log *log, int64_t producer_id, int16_t epoch)
 {
     const struct producer *p = find(log, producer_id);
-    return p != NULL && p->epoch == epoch && p->txn_first_offset >= 0;
+    return p != nullptr && p->epoch == epoch && p->txn_first_offset >= 0;
 }
 
 int64_t log_txn_marker(const struct log *log, int64_t producer_id)
 {
     const struct producer *p = find(log, producer_id);
-    return p != NULL ? p->marker_offset : -1;
+    return p != nullptr ? p->marker_offset : -1;
 }
 
 enum error_code log_check_marker(const struct log *log, const struct batch_header *batch,
                                  int32_t coordinator_epoch, bool strict)
 {
     const struct producer *p = find(log, batch->producer_id);
-    if (p == NULL)
+    if (p == nullptr)
         return ERR_NONE;
     if (MUTANT(MUTANT_LATE_MARKER_ENDS_NEXT))
         return ERR_NONE;

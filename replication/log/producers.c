@@ -45,7 +45,7 @@ static struct producer *find(const struct producers *ps, int64_t id)
 static struct producer *find_or_add(struct producers *ps, int64_t id)
 {
     struct producer *p = find(ps, id);
-    if (p != NULL)
+    if (p != nullptr)
         return p;
     p = mem_zalloc(sizeof(*p));
     p->id = id;
@@ -59,7 +59,7 @@ static struct producer *find_or_add(struct producers *ps, int64_t id)
 
 static const struct producer_batch *last_batch(const struct producer *p)
 {
-    return p->batches_count > 0 ? &p->batches[p->batches_count - 1] : NULL;
+    return p->batches_count > 0 ? &p->batches[p->batches_count - 1] : nullptr;
 }
 
 /* How many sequence numbers `b` is before `a`, where 2^31 - 1 is followed by 0. */
@@ -100,8 +100,8 @@ enum log_producer_check producers_check(const struct producers *ps,
     *err = ERR_NONE;
     *base_offset = -1;
     *append_time_ms = -1;
-    const struct producer *p = batch_has_producer(batch) ? find(ps, batch->producer_id) : NULL;
-    if (p == NULL)
+    const struct producer *p = batch_has_producer(batch) ? find(ps, batch->producer_id) : nullptr;
+    if (p == nullptr)
         return PRODUCER_OK;
     if (batch->producer_epoch < p->epoch)
         return refuse(ERR_INVALID_PRODUCER_EPOCH, err);
@@ -114,7 +114,7 @@ enum log_producer_check producers_check(const struct producers *ps,
     }
 
     const struct producer_batch *last = last_batch(p);
-    if (last == NULL) { /* only a marker has raised the epoch, and a new epoch starts at 0 */
+    if (last == nullptr) { /* only a marker has raised the epoch, and a new epoch starts at 0 */
         if (batch->base_sequence != 0)
             return refuse(ERR_OUT_OF_ORDER_SEQUENCE_NUMBER, err);
         return PRODUCER_OK;
@@ -147,7 +147,8 @@ enum log_producer_check producers_check(const struct producers *ps,
 static void add_batch(struct producer *p, struct producer_batch batch)
 {
     const struct producer_batch *last = last_batch(p);
-    bool follows = last != NULL && sequences_behind(batch.first_sequence, last->last_sequence) == 1;
+    bool follows =
+        last != nullptr && sequences_behind(batch.first_sequence, last->last_sequence) == 1;
     if (!follows)
         p->sequences_known = 0;
     if (!follows && batch.first_sequence == 0) /* another cluster's producer had this id before */
@@ -258,7 +259,7 @@ int64_t producers_first_unstable(struct producers *ps, int64_t high_watermark)
 static bool may_lack_batches(const struct producers *ps, const struct producer *p)
 {
     const struct producer_batch *last = last_batch(p);
-    return last != NULL && last->base_offset < ps->gap_end_offset;
+    return last != nullptr && last->base_offset < ps->gap_end_offset;
 }
 
 void producers_expire(struct producers *ps, int64_t now_ms, int64_t expiration_ms)

@@ -179,7 +179,7 @@ const char *cut_refusal(const struct partition *p, const struct cut *cut)
         return "the log would begin after the store's end";
     if (row->own_records == NEVER && removes && mirror_has_own_records(p))
         return "this cluster has written records since its promotion";
-    return NULL;
+    return nullptr;
 }
 
 static void log_intent(const struct partition *p, const struct cut *cut, const char *reason)
@@ -232,13 +232,13 @@ static enum error_code set_aside(struct partition *p, const struct cut *cut, cha
     bool replaced = cut->reason == CUT_COMPACTED || cut->reason == CUT_SOURCE_PURGED;
     struct log_aside how = {empties_log(p, cut), .lasts = row->records == ALL_ASIDE && !replaced};
     enum error_code err = log_set_aside(p->log, cut->offset, how, kept);
-    if (err == ERR_NONE && kept[0] != '\0' && committed && row->word != NULL)
+    if (err == ERR_NONE && kept[0] != '\0' && committed && row->word != nullptr)
         LOG_ERROR("the leader lacks committed records, what this follower has of them is set aside",
                   "topic=%s partition=%d leader=%d offset=%lld high_watermark=%lld reason=%s "
                   "kept=%s",
                   p->topic, p->index, p->state.leader, (long long)cut->offset,
                   (long long)p->high_watermark, row->word, kept);
-    else if (err == ERR_NONE && kept[0] != '\0' && row->word != NULL)
+    else if (err == ERR_NONE && kept[0] != '\0' && row->word != nullptr)
         LOG_WARN("records that the leader has replaced are set aside",
                  "topic=%s partition=%d offset=%lld kept=%s", p->topic, p->index,
                  (long long)cut->offset, kept);
@@ -261,18 +261,18 @@ enum error_code partition_cut(struct partition *p, const struct cut *cut,
 {
     const struct cut_row *row = &ROWS[cut->reason];
     const char *refusal = cut_refusal(p, cut);
-    char folder[FS_PATH_MAX], *kept = cut->kept != NULL ? cut->kept : folder;
-    if (refusal != NULL) {
+    char folder[FS_PATH_MAX], *kept = cut->kept != nullptr ? cut->kept : folder;
+    if (refusal != nullptr) {
         if (p->refused_cut != refusal) /* a follower asks again several times a second */
             LOG_WARN("refused to cut a log", "topic=%s partition=%d offset=%lld cut=%s why=\"%s\"",
                      p->topic, p->index, (long long)end_after(cut), row->name, refusal);
         p->refused_cut = refusal;
         return ERR_OPERATION_NOT_ATTEMPTED;
     }
-    p->refused_cut = NULL;
+    p->refused_cut = nullptr;
     if (cut->reason == CUT_EMPTY_EPOCHS) /* no offset changes, so nobody has to be told */
         return log_truncate(p->log, log_end_offset(p->log), cut->wall_ms);
-    if (row->word != NULL)
+    if (row->word != nullptr)
         log_intent(p, cut, row->word);
     enum error_code err = set_aside(p, cut, kept);
     if (err != ERR_NONE)

@@ -71,7 +71,7 @@ struct fetcher *fetcher_new(int64_t backoff_ms, int32_t partition_max_bytes)
 
 void fetcher_free(struct fetcher *f)
 {
-    if (f == NULL)
+    if (f == nullptr)
         return;
     MAP_FOR_EACH (entry, &f->partitions)
         free(entry->value);
@@ -116,11 +116,11 @@ static void session_over(struct fetcher *f)
 void fetcher_follow(struct fetcher *f, const struct fetcher_key *key)
 {
     struct followed *p = followed_find(f, key);
-    if (p == NULL) {
+    if (p == nullptr) {
         p = mem_zalloc(sizeof(*p));
         p->key = *key;
         p->asked_in = NOT_ASKED;
-        p->in_session = map_remove(&f->left, MAP_KEY(*key)) != NULL;
+        p->in_session = map_remove(&f->left, MAP_KEY(*key)) != nullptr;
         map_put(&f->partitions, MAP_KEY(*key), p);
     }
     p->resume_ms = 0; /* there may be a new epoch, so try again at once */
@@ -130,7 +130,7 @@ void fetcher_follow(struct fetcher *f, const struct fetcher_key *key)
 void fetcher_leave(struct fetcher *f, const struct fetcher_key *key)
 {
     struct followed *p = map_remove(&f->partitions, MAP_KEY(*key));
-    if (p == NULL)
+    if (p == nullptr)
         return;
     if (p->in_session)
         map_put(&f->left, MAP_KEY(*key), f);
@@ -360,13 +360,13 @@ bool fetcher_takes(const struct fetcher *f, int64_t number, const struct fetcher
 {
     const struct followed *p = followed_find(f, key);
     *leader_epoch = p ? p->at.leader_epoch : -1;
-    return p != NULL && (p->asked_in <= number || MUTANT(MUTANT_STREAM_TAKES_LATE));
+    return p != nullptr && (p->asked_in <= number || MUTANT(MUTANT_STREAM_TAKES_LATE));
 }
 
 bool fetcher_may_cut(struct fetcher *f, const struct fetcher_key *key)
 {
     const struct followed *p = followed_find(f, key);
-    if (p != NULL && (!p->ahead || MUTANT(MUTANT_STREAM_TAKES_LATE)))
+    if (p != nullptr && (!p->ahead || MUTANT(MUTANT_STREAM_TAKES_LATE)))
         return true;
     fetcher_taken(f, key, FETCHED_MOVED, 0);
     return false;
@@ -376,7 +376,7 @@ void fetcher_taken(struct fetcher *f, const struct fetcher_key *key, enum fetche
                    int64_t now_ms)
 {
     struct followed *p = followed_find(f, key);
-    if (p == NULL)
+    if (p == nullptr)
         return;
     if (outcome == FETCHED_FLUSHING)
         p->flushing = true;
@@ -403,9 +403,9 @@ void fetcher_appended(struct fetcher *f, const struct fetcher_key *key,
 {
     struct followed *p = followed_find(f, key);
     bool records = answer->records.size > 0;
-    if (p != NULL && records)
+    if (p != nullptr && records)
         pace_follow(&p->pace, p->at.doublings, answer->high_watermark - p->at.fetch_offset);
-    if (p != NULL && result.err == ERR_NONE && p->streams && answer->streamed) {
+    if (p != nullptr && result.err == ERR_NONE && p->streams && answer->streamed) {
         /* If the log does not end there, the next look at it will notice. */
         p->next_offset = result.next_offset;
         p->ahead = p->ahead || records || result.flushing;
@@ -426,7 +426,7 @@ void fetcher_appended(struct fetcher *f, const struct fetcher_key *key,
 void fetcher_flushed(struct fetcher *f, const struct fetcher_key *key)
 {
     struct followed *p = followed_find(f, key);
-    if (p == NULL || (!p->flushing && !p->unready && !p->ahead))
+    if (p == nullptr || (!p->flushing && !p->unready && !p->ahead))
         return;
     p->flushing = false;
     if (p->unready)

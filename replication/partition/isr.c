@@ -135,7 +135,7 @@ struct follower *isr_find_follower(struct partition *p, int32_t node_id)
         if (p->followers[i].node_id == node_id)
             return &p->followers[i];
     }
-    return NULL;
+    return nullptr;
 }
 
 bool isr_must_start_over(const struct partition *p, const struct follower *f)
@@ -169,8 +169,8 @@ void isr_note_fetch(struct partition *p, struct follower *f, const struct follow
 void partition_follower_stayed(struct partition *p, int32_t replica, int64_t offset,
                                int64_t fetch_ms)
 {
-    struct follower *f = p->role == PARTITION_LEADER ? isr_find_follower(p, replica) : NULL;
-    if (f == NULL || !in_isr(p, replica) || f->end_offset != offset)
+    struct follower *f = p->role == PARTITION_LEADER ? isr_find_follower(p, replica) : nullptr;
+    if (f == nullptr || !in_isr(p, replica) || f->end_offset != offset)
         return;
     f->caught_up_ms = MAX(f->caught_up_ms, fetch_ms);
     f->fetch_ms = MAX(f->fetch_ms, fetch_ms);
@@ -288,7 +288,7 @@ static void proposal_add(struct partition *p, int32_t node_id)
 {
     const struct follower *f = isr_find_follower(p, node_id);
     int i = p->proposal.isr_count++;
-    bool known = f != NULL && node_id != p->node_id && !MUTANT(MUTANT_BROKER_EPOCH_IGNORED);
+    bool known = f != nullptr && node_id != p->node_id && !MUTANT(MUTANT_BROKER_EPOCH_IGNORED);
     p->proposal.isr[i] = node_id;
     p->proposal.broker_epochs[i] = known ? f->broker_epoch : -1;
 }
@@ -352,9 +352,9 @@ void isr_shrink(struct partition *p, int64_t now_ms, struct partition_effects *f
     for (int i = 0; i < p->state.isr_count; i++) {
         const struct follower *f = isr_find_follower(p, p->state.isr[i]);
         /* One at a time, so that the ISR stays large enough. */
-        if (f != NULL && p->proposal.isr_count == i && is_dispensable(p, f))
+        if (f != nullptr && p->proposal.isr_count == i && is_dispensable(p, f))
             continue;
-        if (p->state.isr[i] == p->node_id || f == NULL || is_caught_up(p, f, now_ms) ||
+        if (p->state.isr[i] == p->node_id || f == nullptr || is_caught_up(p, f, now_ms) ||
             f->end_offset == log_end_offset(p->log))
             proposal_add(p, p->state.isr[i]);
     }
@@ -397,7 +397,7 @@ void partition_proposal_failed(struct partition *p, const struct isr_proposal *p
     p->proposed = false;
     for (int i = 0; i < p->proposal.isr_count; i++) {
         struct follower *f = isr_find_follower(p, p->proposal.isr[i]);
-        if (f == NULL || in_isr(p, f->node_id))
+        if (f == nullptr || in_isr(p, f->node_id))
             continue;
         /* It is fenced, so the high watermark does not wait for it. */
         f->caught_up_ms = FOLLOWER_NEVER;

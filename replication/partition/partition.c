@@ -37,9 +37,9 @@ struct partition *partition_new(int32_t node_id, struct slice topic, struct uuid
 
 void partition_free(struct partition *p)
 {
-    if (p == NULL)
+    if (p == nullptr)
         return;
-    if (p->log != NULL)
+    if (p->log != nullptr)
         log_close(p->log);
     free(p->topic);
     free((void *)p->tier.index.data);
@@ -49,7 +49,7 @@ void partition_free(struct partition *p)
 struct log *partition_take_log(struct partition *p)
 {
     struct log *log = p->log;
-    p->log = NULL;
+    p->log = nullptr;
     return log;
 }
 
@@ -336,7 +336,7 @@ enum error_code partition_follower_fetched(struct partition *p, const struct fol
     if (err != ERR_NONE)
         return err;
     struct follower *f = isr_find_follower(p, fetch->replica);
-    if (f == NULL || fetch->replica == p->node_id)
+    if (f == nullptr || fetch->replica == p->node_id)
         return ERR_NOT_LEADER_OR_FOLLOWER;
     if (f->broker_epoch > fetch->broker_epoch && fetch->broker_epoch >= 0)
         return ERR_STALE_BROKER_EPOCH;
@@ -418,7 +418,7 @@ enum error_code partition_check_readable(const struct partition *p, int32_t curr
 int32_t partition_preferred_replica(const struct partition *p, int64_t offset, const int32_t *near,
                                     int near_count)
 {
-    const struct follower *best = NULL;
+    const struct follower *best = nullptr;
     if (p->role != PARTITION_LEADER || partition_node_in(near, near_count, p->node_id))
         return p->node_id;
     for (int i = 0; i < p->state.replicas_count; i++) {
@@ -427,10 +427,10 @@ int32_t partition_preferred_replica(const struct partition *p, int64_t offset, c
             !partition_node_in(p->state.isr, p->state.isr_count, f->node_id) ||
             f->end_offset < offset || f->log_start_offset < 0 || f->log_start_offset > offset)
             continue;
-        if (best == NULL || f->end_offset > best->end_offset)
+        if (best == nullptr || f->end_offset > best->end_offset)
             best = f;
     }
-    return best != NULL ? best->node_id : p->node_id;
+    return best != nullptr ? best->node_id : p->node_id;
 }
 
 static int64_t read_end(const struct partition *p, enum partition_read_upto upto)
@@ -659,7 +659,7 @@ int64_t partition_low_watermark(const struct partition *p)
 static bool is_noted_in_sync(struct partition *p, const struct follower_fetch *fetch)
 {
     const struct follower *f = isr_find_follower(p, fetch->replica);
-    return f != NULL && partition_node_in(p->state.isr, p->state.isr_count, f->node_id) &&
+    return f != nullptr && partition_node_in(p->state.isr, p->state.isr_count, f->node_id) &&
            f->broker_epoch == fetch->broker_epoch && f->end_offset == fetch->fetch_offset &&
            f->log_start_offset == fetch->log_start_offset;
 }

@@ -72,7 +72,7 @@ bool partition_compare_position(const struct partition *p, int64_t *fetch_offset
 {
     int64_t offset = next_offset(p);
     /* Converted records have no epoch, so the leader cannot tell where they end. */
-    int32_t latest = log_latest_epoch(p->log, NULL);
+    int32_t latest = log_latest_epoch(p->log, nullptr);
     /* A new replica has nothing to compare, but the refusal tells it the leader's purges. */
     bool is_new = p->compare.step == COMPARE_EPOCHS && p->config.log.compact_enabled &&
                   log_end_offset(p->log) == 0 && latest < 0;
@@ -314,7 +314,7 @@ bool partition_compare_takes(struct partition *p, const struct fetched *answer, 
     if (answer->error_code != ERR_NONE) {
         *err = partition_fetched_cuts(answer) ? skip_refused(p, answer, fx) : answer->error_code;
     } else if (answer->diverging_epoch >= 0) {
-        if (answer->diverging_epoch != log_latest_epoch(p->log, NULL) ||
+        if (answer->diverging_epoch != log_latest_epoch(p->log, nullptr) ||
             answer->diverging_end_offset < log_end_offset(p->log))
             return false;
         p->compare.step = COMPARE_BATCHES;

@@ -68,7 +68,7 @@ static bool is_empty(const struct partition *p)
 /* The history of a copy goes on in the store, also if the disk has forgotten its epochs. */
 static int32_t last_epoch(const struct partition *p)
 {
-    int32_t epoch = log_latest_epoch(p->log, NULL);
+    int32_t epoch = log_latest_epoch(p->log, nullptr);
     bool stored = partition_tier_has_records(p) && log_end_offset(p->log) == p->tier.end_offset;
     return epoch < 0 && stored ? p->tier.last_epoch : epoch;
 }
@@ -76,7 +76,7 @@ static int32_t last_epoch(const struct partition *p)
 static struct mirror_position position(const struct partition *p)
 {
     int64_t end = log_end_offset(p->log), from = p->state.mirror.lost_end_offset;
-    if (is_empty(p) && log_latest_epoch(p->log, NULL) < 0)
+    if (is_empty(p) && log_latest_epoch(p->log, nullptr) < 0)
         from = MAX(from, p->mirror.source_start_offset);
     if (from > end)
         return (struct mirror_position){from, .last_epoch = -1};

@@ -71,7 +71,7 @@ static int note_first_batch(void *arg, const struct log_found *found)
     struct first_batches *first = arg;
     const struct batch_header *h = &found->header;
     if (batch_has_producer(h) && !batch_is_control(h) &&
-        map_find(&first->seen, MAP_KEY(h->producer_id)) == NULL) {
+        map_find(&first->seen, MAP_KEY(h->producer_id)) == nullptr) {
         map_put(&first->seen, MAP_KEY(h->producer_id), first);
         vec_push(&first->list, *h);
     }
@@ -167,7 +167,7 @@ static enum error_code cut_after_end(struct partition *p, int64_t offset,
 static enum error_code cut_at_mirror_end(struct partition *p, struct partition_effects *fx)
 {
     const struct partition_mirroring *m = &p->state.mirror;
-    int32_t epoch, latest = log_latest_epoch(p->log, NULL);
+    int32_t epoch, latest = log_latest_epoch(p->log, nullptr);
     int64_t offset = m->end_offset, epoch_end;
     if (latest < 0 || latest >= m->own_epoch || MUTANT(MUTANT_MIRROR_NO_FAILBACK_CUT))
         return ERR_NONE;
@@ -182,7 +182,7 @@ static enum error_code cut_at_mirror_end(struct partition *p, struct partition_e
 static enum error_code cut_own_epochs(struct partition *p, struct partition_effects *fx)
 {
     const struct partition_mirroring *m = &p->state.mirror;
-    int32_t latest = log_latest_epoch(p->log, NULL);
+    int32_t latest = log_latest_epoch(p->log, nullptr);
     int64_t start = log_start_offset(p->log);
     if (!partition_is_mirrored(p) || m->own_epoch == 0 || latest < m->own_epoch ||
         latest > m->end_epoch)
@@ -219,7 +219,7 @@ static enum error_code cut_as_needed(struct partition *p, struct partition_effec
     struct cut cut = n->kind == NEED_ANEW ? cut_all(p, CUT_SOURCE_PURGED, n->end_offset)
                                           : (struct cut){CUT_SOURCE_LOST, .offset = n->offset};
     /* An upload may have come in between. The next answer then stops the copy. */
-    if (n->kind == NEED_NOTHING || cut_refusal(p, &cut) != NULL)
+    if (n->kind == NEED_NOTHING || cut_refusal(p, &cut) != nullptr)
         return ERR_NONE;
     if (n->kind == NEED_ANEW) {
         /* First, because after a crash an empty log does not tell that followers are stale. */
@@ -266,7 +266,7 @@ static int64_t own_offset(const struct partition *p)
 {
     const struct partition_mirroring *m = &p->state.mirror;
     int64_t end = copied_end(p).offset;
-    int32_t latest = log_latest_epoch(p->log, NULL);
+    int32_t latest = log_latest_epoch(p->log, nullptr);
     if (end >= 0)
         return end;
     /* A log that has started over does not tell whose records came before it. */

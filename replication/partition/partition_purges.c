@@ -101,7 +101,7 @@ static enum error_code begin_empty(struct partition *p, const struct fetched *an
         end <= p->tier.end_offset && producers_first_open(log_producers(p->log)) == INT64_MAX;
     if (log_start_offset(p->log) >= end && (end <= answer->log_start_offset || stored))
         return ERR_NONE;
-    if (cut_refusal(p, &cut) == NULL)
+    if (cut_refusal(p, &cut) == nullptr)
         LOG_WARN("copying the log anew, because tombstones or markers that it lacks are gone",
                  "topic=%s partition=%d leader=%d end=%lld purged_below=%lld", p->topic, p->index,
                  p->state.leader, (long long)end, (long long)purged);

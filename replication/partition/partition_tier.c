@@ -120,7 +120,7 @@ static bool epochs_differ(const struct partition *p, const struct partition_tier
     int64_t end = head->end_offset;
     if (p->fits.version == head->version && p->fits.truncations == log_truncations(p->log))
         return false;
-    if (head->last_epoch < 0 || log_sure_epochs(p->log) == NULL ||
+    if (head->last_epoch < 0 || log_sure_epochs(p->log) == nullptr ||
         end <= log_start_offset(p->log) || end > log_end_offset(p->log))
         return false;
     int32_t own = log_epoch_at(p->log, end - 1);

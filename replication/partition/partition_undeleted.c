@@ -9,12 +9,12 @@ static const struct producer *find_open(const struct log *log, const struct miss
     const struct producer *of = map_find(&log_producers(log)->by_id, MAP_KEY(m->producer_id));
     int32_t epoch;
     int64_t end_offset;
-    if (of == NULL || of->txn_first_offset < 0)
-        return NULL;
+    if (of == nullptr || of->txn_first_offset < 0)
+        return nullptr;
     log_epoch_end(log, m->leader_epoch, &epoch, &end_offset);
     /* Once all older records are deleted, end_offset is only the start of the log. */
     bool older = MAX(of->txn_first_offset, log_first_epoch_start(log)) < end_offset;
-    return older ? of : NULL;
+    return older ? of : nullptr;
 }
 
 enum error_code undeleted_after_leading(struct partition *p, struct partition_effects *fx)
@@ -22,7 +22,7 @@ enum error_code undeleted_after_leading(struct partition *p, struct partition_ef
     const struct partition_undeleted *u = &p->state.undeleted;
     FOR_EACH (m, u->markers, u->markers_count) {
         const struct producer *of = find_open(p->log, m);
-        if (of == NULL)
+        if (of == nullptr)
             continue;
         struct control_record marker = {m->commits ? CONTROL_COMMIT : CONTROL_ABORT,
                                         MAX(of->coordinator_epoch, 0)};

@@ -26,7 +26,7 @@ struct tier_entry tier_entry_at(struct slice entries, int i)
 {
     struct wire_reader r;
     struct tier_entry e;
-    wire_reader_init(&r, tier_entries_part(entries, i, 1), NULL);
+    wire_reader_init(&r, tier_entries_part(entries, i, 1), nullptr);
     e.base_offset = wire_get_i64(&r);
     e.end_offset = wire_get_i64(&r);
     e.bytes = wire_get_i64(&r);
@@ -91,7 +91,7 @@ struct tier_compaction tier_compaction_decode(struct slice *index)
     struct wire_reader r;
     if (index->size == 0 || index->data[0] != TIER_COMPACTION_FORMAT)
         return c;
-    wire_reader_init(&r, slice_of(index->data + 1, index->size - 1), NULL);
+    wire_reader_init(&r, slice_of(index->data + 1, index->size - 1), nullptr);
     c.cleaned_offset = wire_get_i64(&r);
     c.cleaned_ms = wire_get_i64(&r);
     c.replaced_version = wire_get_i64(&r);
@@ -148,7 +148,7 @@ struct tier_index tier_index_decode(struct slice bytes, int64_t start_offset)
     if (bytes.size == 0)
         return index;
     index.compaction = tier_compaction_decode(&bytes);
-    wire_reader_init(&r, bytes, NULL);
+    wire_reader_init(&r, bytes, nullptr);
     CHECK(wire_get_i8(&r) == TIER_FORMAT); /* another one needs a new metadata level */
     int64_t dropped_bytes = wire_get_i64(&r), dropped_objects = wire_get_i64(&r);
     size_t size = (size_t)(uint8_t)wire_get_i8(&r) * EPOCH_SIZE;

@@ -38,7 +38,7 @@ static void number_add(struct headers *h, const char *name, int64_t number)
 bool letter_add(struct batch_builder *batch, const struct letter_terms *terms,
                 const struct share_range *range, int64_t offset, const struct record *record)
 {
-    struct record copied = record != NULL ? *record : (struct record){0};
+    struct record copied = record != nullptr ? *record : (struct record){0};
     struct headers h = {.count = copied.headers_count};
     char topic_id[UUID_TEXT_SIZE];
     uuid_to_text(terms->topic_id, topic_id);
@@ -53,7 +53,7 @@ bool letter_add(struct batch_builder *batch, const struct letter_terms *terms,
                range->cause == SHARE_CAUSE_REJECTED
                    ? SLICE("Offset rejected by client.")
                    : SLICE("Offset delivery count exceeded the threshold."));
-    if (terms->copy && record == NULL)
+    if (terms->copy && record == nullptr)
         header_add(&h, LETTER_NOT_COPIED, SLICE("The record was deleted."));
     size_t size = BATCH_HEADER_SIZE + batch->body.size + RECORD_BYTES + copied.key.size +
                   copied.value.size + h.bytes.size;

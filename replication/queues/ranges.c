@@ -40,7 +40,7 @@ static int64_t due_of(const struct span *s)
 
 static void sum_child(struct span_node *n, const struct span_node *child)
 {
-    if (child == NULL)
+    if (child == nullptr)
         return;
     n->marks |= child->marks;
     n->lock_end_ms = MIN(n->lock_end_ms, child->lock_end_ms);
@@ -69,7 +69,7 @@ static struct span_node *node_new(struct ranges *rs, const struct span *span)
 
 static void tree_free(struct ranges *rs, struct span_node *n)
 {
-    if (n == NULL)
+    if (n == nullptr)
         return;
     tree_free(rs, n->left);
     tree_free(rs, n->right);
@@ -80,8 +80,8 @@ static void tree_free(struct ranges *rs, struct span_node *n)
 /* All of `low` lies below all of `high`. */
 static struct span_node *join(struct span_node *low, struct span_node *high)
 {
-    if (low == NULL || high == NULL)
-        return low != NULL ? low : high;
+    if (low == nullptr || high == nullptr)
+        return low != nullptr ? low : high;
     if (low->weight > high->weight) {
         low->right = join(low->right, high);
         return summed(low);
@@ -97,7 +97,7 @@ struct halves {
 /* A span that reaches across `offset` is shortened, and its other part goes to *rest. */
 static struct halves divide(struct span_node *n, int64_t offset, struct span *rest)
 {
-    if (n == NULL)
+    if (n == nullptr)
         return (struct halves){0};
     if (n->span.range.first_offset >= offset) {
         struct halves below = divide(n->left, offset, rest);
@@ -147,17 +147,17 @@ void ranges_put(struct ranges *rs, const struct span *span)
     CHECK(span->range.first_offset < span->range.end_offset);
     struct halves h = cut_out(rs, span->range.first_offset, span->range.end_offset);
     struct span_node *before = h.low, *after = h.high;
-    while (before != NULL && before->right != NULL)
+    while (before != nullptr && before->right != nullptr)
         before = before->right;
-    while (after != NULL && after->left != NULL)
+    while (after != nullptr && after->left != nullptr)
         after = after->left;
-    if (after != NULL && continues(span, &after->span)) {
+    if (after != nullptr && continues(span, &after->span)) {
         whole.range.end_offset = after->span.range.end_offset;
         struct halves rest = divide(h.high, whole.range.end_offset, &next);
         tree_free(rs, rest.low);
         h.high = rest.high;
     }
-    if (before != NULL && continues(&before->span, span))
+    if (before != nullptr && continues(&before->span, span))
         before->span.range.end_offset = whole.range.end_offset; /* no sum depends on it */
     else
         h.low = join(h.low, node_new(rs, &whole));
@@ -175,7 +175,7 @@ void ranges_erase(struct ranges *rs, int64_t first_offset, int64_t end_offset)
 void ranges_deinit(struct ranges *rs)
 {
     tree_free(rs, rs->root);
-    rs->root = NULL;
+    rs->root = nullptr;
 }
 
 size_t ranges_bytes(const struct ranges *rs)
@@ -185,23 +185,23 @@ size_t ranges_bytes(const struct ranges *rs)
 
 static const struct span_node *search(const struct span_node *n, int64_t offset, unsigned mark)
 {
-    for (; n != NULL && (n->marks & mark) != 0; n = n->right) {
+    for (; n != nullptr && (n->marks & mark) != 0; n = n->right) {
         if (n->span.range.end_offset <= offset)
             continue;
         const struct span_node *earlier =
-            n->span.range.first_offset > offset ? search(n->left, offset, mark) : NULL;
-        if (earlier != NULL)
+            n->span.range.first_offset > offset ? search(n->left, offset, mark) : nullptr;
+        if (earlier != nullptr)
             return earlier;
         if ((marks_of(&n->span) & mark) != 0)
             return n;
     }
-    return NULL;
+    return nullptr;
 }
 
 bool ranges_find(const struct ranges *rs, int64_t offset, enum span_mark mark, struct span *out)
 {
     const struct span_node *n = search(rs->root, offset, mark);
-    if (n == NULL)
+    if (n == nullptr)
         return false;
     *out = n->span;
     out->range.first_offset = MAX(out->range.first_offset, offset);
@@ -211,10 +211,10 @@ bool ranges_find(const struct ranges *rs, int64_t offset, enum span_mark mark, s
 bool ranges_first_lock_end(const struct ranges *rs, struct span *out)
 {
     const struct span_node *n = rs->root;
-    if (n == NULL || n->lock_end_ms == NEVER)
+    if (n == nullptr || n->lock_end_ms == NEVER)
         return false;
     while (lock_end_of(&n->span) != n->lock_end_ms)
-        n = n->left != NULL && n->left->lock_end_ms == n->lock_end_ms ? n->left : n->right;
+        n = n->left != nullptr && n->left->lock_end_ms == n->lock_end_ms ? n->left : n->right;
     *out = n->span;
     return true;
 }
@@ -222,10 +222,10 @@ bool ranges_first_lock_end(const struct ranges *rs, struct span *out)
 bool ranges_first_due(const struct ranges *rs, struct span *out)
 {
     const struct span_node *n = rs->root;
-    if (n == NULL || n->due_ms == NEVER)
+    if (n == nullptr || n->due_ms == NEVER)
         return false;
     while (due_of(&n->span) != n->due_ms)
-        n = n->left != NULL && n->left->due_ms == n->due_ms ? n->left : n->right;
+        n = n->left != nullptr && n->left->due_ms == n->due_ms ? n->left : n->right;
     *out = n->span;
     return true;
 }

@@ -52,7 +52,8 @@ int64_t share_due_read(struct slice value)
     if (digits > 0 && digits == value.size)
         return ms == 0 || (ms >= TIME_MS_MIN && ms <= TIME_MS_MAX) ? ms : SHARE_DUE_BAD;
     struct range range = {0};
-    if (digits != 4 || value.size >= sizeof(text) - 1 || memchr(value.data, 0, value.size) != NULL)
+    if (digits != 4 || value.size >= sizeof(text) - 1 ||
+        memchr(value.data, 0, value.size) != nullptr)
         return SHARE_DUE_BAD;
     snprintf(text, sizeof(text), "@" SLICE_FMT, SLICE_ARG(value));
     bool good = range_read(text, 0, &range) == 0 && range.from.kind == POSITION_TIME &&

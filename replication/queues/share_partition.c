@@ -70,8 +70,8 @@ void share_change(struct share_partition *sp, const struct span *was, struct spa
 static void note_changed(struct share_partition *sp, const struct share_range *r)
 {
     struct share_interval *last =
-        sp->changed.count > 0 ? &sp->changed.items[sp->changed.count - 1] : NULL;
-    if (last != NULL && last->end_offset == r->first_offset)
+        sp->changed.count > 0 ? &sp->changed.items[sp->changed.count - 1] : nullptr;
+    if (last != nullptr && last->end_offset == r->first_offset)
         last->end_offset = r->end_offset;
     else
         vec_push(&sp->changed, ((struct share_interval){r->first_offset, r->end_offset}));
@@ -232,16 +232,16 @@ static const char *ack_fault(const struct share_ack *a, int64_t last_before, boo
         if (*answer == SHARE_RENEW && !may_renew)
             return "A renewal needs is_renew_ack in its request.";
     }
-    return NULL;
+    return nullptr;
 }
 
 enum error_code share_acks_check(const struct share_acks *acks, const char **reason)
 {
-    *reason = NULL;
-    for (int i = 0; i < acks->count && *reason == NULL; i++)
+    *reason = nullptr;
+    for (int i = 0; i < acks->count && *reason == nullptr; i++)
         *reason = ack_fault(&acks->items[i], i > 0 ? acks->items[i - 1].last_offset : -1,
                             acks->may_renew);
-    return *reason == NULL ? ERR_NONE : ERR_INVALID_REQUEST;
+    return *reason == nullptr ? ERR_NONE : ERR_INVALID_REQUEST;
 }
 
 static enum error_code ack_allowed(const struct share_partition *sp, const struct share_ack *a,
@@ -251,17 +251,17 @@ static enum error_code ack_allowed(const struct share_partition *sp, const struc
         *reason = "The offset was not handed out by this leader.";
         return sp->handed_end > sp->start_offset ? ERR_INVALID_REQUEST : ERR_INVALID_RECORD_STATE;
     }
-    if (!sp->rules.renew && memchr(a->answers, SHARE_RENEW, (size_t)a->answers_count) != NULL)
+    if (!sp->rules.renew && memchr(a->answers, SHARE_RENEW, (size_t)a->answers_count) != nullptr)
         *reason = "The group does not allow renewals: see share.renew.acknowledge.enable.";
     SHARE_FOR_EACH (s, sp, SPAN_ANY, a->first_offset, a->last_offset + 1) {
         if (s.range.state != SHARE_ACQUIRED)
             *reason = "The record is not acquired. Its lock has ended, or it was acknowledged.";
         else if (s.range.holder != holder && !MUTANT(MUTANT_SHARE_ANY_HOLDER))
             *reason = "Another member has acquired the record.";
-        if (*reason != NULL)
+        if (*reason != nullptr)
             break;
     }
-    return *reason == NULL ? ERR_NONE : ERR_INVALID_RECORD_STATE;
+    return *reason == nullptr ? ERR_NONE : ERR_INVALID_RECORD_STATE;
 }
 
 static void answer_span(struct share_partition *sp, const struct span *held, int8_t answer,
@@ -308,7 +308,7 @@ static void ack_apply(struct share_partition *sp, const struct share_ack *a, str
 enum error_code share_acknowledge(struct share_partition *sp, const struct share_acks *acks,
                                   struct share_time time, const char **reason)
 {
-    *reason = NULL;
+    *reason = nullptr;
     FOR_EACH (a, acks->items, acks->count) {
         if (a->answers[0] == SHARE_RENEW &&
             acks->items[acks->count - 1].last_offset < sp->start_offset) {

@@ -53,11 +53,11 @@ static void choose(struct share_take *t, const struct span *s, const struct shar
 {
     struct share_range r = {s->range.first_offset, s->range.end_offset,
                             .deliveries = (int16_t)(s->range.deliveries + 1)};
-    struct share_range *last = t->records > 0 ? &t->acquired.items[t->acquired.count - 1] : NULL;
-    bool parted = last != NULL && !t->wish.exact && r.first_offset == batch->first_offset &&
+    struct share_range *last = t->records > 0 ? &t->acquired.items[t->acquired.count - 1] : nullptr;
+    bool parted = last != nullptr && !t->wish.exact && r.first_offset == batch->first_offset &&
                   t->wish.batch_size > 0 &&
                   last->end_offset - last->first_offset >= t->wish.batch_size;
-    if (last != NULL && last->end_offset == r.first_offset && last->deliveries == r.deliveries &&
+    if (last != nullptr && last->end_offset == r.first_offset && last->deliveries == r.deliveries &&
         !parted)
         last->end_offset = r.end_offset;
     else

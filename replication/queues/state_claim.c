@@ -97,7 +97,7 @@ struct share_update *state_claim_loaded(struct state_claim *c, const struct stat
     c->ticket = snapshot->ticket;
     c->stamp = snapshot->stamp;
     if (!state_walk_update(&w))
-        return NULL;
+        return nullptr;
     int64_t cut = common_end(snapshot->stamp, end);
     bool ahead = w.start_offset > cut;
     struct share_range range, *ranges = arena_need(arena, sizeof(range) * (size_t)w.ranges_left);

@@ -111,7 +111,7 @@ static struct stored_state *state_rebase(struct state_partition *h, struct slice
                                          int64_t offset)
 {
     struct stored_state *s = map_find(&h->states, key);
-    if (s == NULL) {
+    if (s == nullptr) {
         s = mem_zalloc(sizeof(*s));
         buffer_append_slice(&s->key, key);
         map_put(&h->states, key, s);
@@ -132,7 +132,7 @@ static int64_t ticket_of(const struct state_partition *h, int64_t offset)
 
 static bool is_claimed_by(const struct stored_state *s, const struct state_value *v)
 {
-    return s != NULL && s->state_epoch == v->state_epoch &&
+    return s != nullptr && s->state_epoch == v->state_epoch &&
            (s->ticket == v->ticket || MUTANT(MUTANT_ANY_TICKET_UPDATES));
 }
 
@@ -148,7 +148,7 @@ static void record_see(struct state_partition *h, struct slice key, const struct
             state_apply(h, s, v);
         return;
     }
-    if (s == NULL || v->kind == STATE_SNAPSHOT ||
+    if (s == nullptr || v->kind == STATE_SNAPSHOT ||
         (s->state_epoch != v->state_epoch && !MUTANT(MUTANT_OLD_STATE_KEPT))) {
         s = state_rebase(h, key, offset);
         state_clear(h, s);
@@ -242,7 +242,7 @@ enum error_code state_answer(const struct state_partition *h, struct slice key,
     if (asked->kind == STATE_UPDATE)
         return is_claimed_by(s, asked) && s->number >= asked->number ? ERR_NONE
                                                                      : ERR_FENCED_STATE_EPOCH;
-    if (s == NULL || s->ticket != ticket_of(h, offset))
+    if (s == nullptr || s->ticket != ticket_of(h, offset))
         return ERR_FENCED_STATE_EPOCH;
     state_encode(s, state);
     return ERR_NONE;

@@ -14,7 +14,7 @@ void state_key_encode(struct buffer *out, const struct state_key *key)
 int state_key_decode(struct slice bytes, struct state_key *out)
 {
     struct wire_reader r;
-    wire_reader_init(&r, bytes, NULL);
+    wire_reader_init(&r, bytes, nullptr);
     out->topic_id = wire_get_uuid(&r);
     out->partition = wire_get_i32(&r);
     out->group = slice_of(r.at, wire_remaining(&r));
@@ -58,7 +58,7 @@ void state_stored_encode(struct buffer *out, int64_t start_offset, const struct 
 bool state_walk_update(struct state_walk *w)
 {
     struct wire_reader r;
-    wire_reader_init(&r, w->rest, NULL);
+    wire_reader_init(&r, w->rest, nullptr);
     int64_t start_offset = wire_get_i64(&r);
     int32_t count = wire_get_i32(&r);
     if (r.err != 0)
@@ -72,7 +72,7 @@ bool state_walk_range(struct state_walk *w, struct share_range *out)
     struct wire_reader r;
     if (w->ranges_left <= 0)
         return false;
-    wire_reader_init(&r, w->rest, NULL);
+    wire_reader_init(&r, w->rest, nullptr);
     out->first_offset = wire_get_i64(&r);
     out->end_offset = wire_get_i64(&r);
     out->deliveries = wire_get_i16(&r);
@@ -127,7 +127,7 @@ void state_value_encode(struct buffer *out, const struct state_value *value)
 int state_value_decode(struct slice bytes, struct state_value *out)
 {
     struct wire_reader r;
-    wire_reader_init(&r, bytes, NULL);
+    wire_reader_init(&r, bytes, nullptr);
     out->kind = wire_get_i8(&r);
     out->state_epoch = wire_get_i64(&r);
     out->ticket = wire_get_i64(&r);

@@ -38,7 +38,7 @@ bool wait_list_wants(const struct wait_list *l, const struct share_partition *sp
 
 struct share_seat *wait_list_next(const struct wait_list *l)
 {
-    return l->called == 0 ? CONTAINER_OF(l->seats.next, struct share_seat, link) : NULL;
+    return l->called == 0 ? CONTAINER_OF(l->seats.next, struct share_seat, link) : nullptr;
 }
 
 void wait_list_call(struct wait_list *l, struct share_seat *seat)

@@ -18,8 +18,8 @@
 struct age replicas_age(const struct replicas *rs)
 {
     const struct replicas_callbacks *callbacks = &rs->options.callbacks;
-    return callbacks->age != NULL ? callbacks->age(callbacks->arg)
-                                  : (struct age){clock_wall_ms(), true};
+    return callbacks->age != nullptr ? callbacks->age(callbacks->arg)
+                                     : (struct age){clock_wall_ms(), true};
 }
 
 void replica_set_busy(struct replica_entry *e)
@@ -35,12 +35,12 @@ void replica_set_busy(struct replica_entry *e)
 
 static bool needs_ticks(const struct replica_entry *e, int64_t now_ms)
 {
-    if (e->base.partition == NULL)
+    if (e->base.partition == nullptr)
         return false;
     const struct log *log = partition_log(e->base.partition);
     bool flush_comes =
         e->flush != FLUSH_IDLE || flush_is_due(e) || log_flush_is_due(log, INT64_MAX - 1);
-    return flush_comes || log_last_deleted(log) != NULL ||
+    return flush_comes || log_last_deleted(log) != nullptr ||
            !partition_is_settled(e->base.partition, now_ms);
 }
 
@@ -51,7 +51,7 @@ static void tick_one(struct replica *r, struct age age)
     mutex_lock(&r->lock);
     int64_t now_ms = clock_monotonic_ms();
     bool removed = state_is_removed(e->state), unwritten = false;
-    if (r->partition != NULL) {
+    if (r->partition != nullptr) {
         replica_note_places(e);
         partition_check_starts(r->partition, age);
         partition_tick(r->partition, now_ms, &fx);
@@ -59,7 +59,7 @@ static void tick_one(struct replica *r, struct age age)
         if (e->flush == FLUSH_IDLE && flush_is_due(e))
             flush_queue(e);
         unwritten = e->write_caching && write_back_tick(e, now_ms);
-        if (log_last_deleted(partition_log(r->partition)) != NULL)
+        if (log_last_deleted(partition_log(r->partition)) != nullptr)
             atomic_store(&replica_log_dir(e)->has_deleted, true);
     }
     atomic_store(&replica_log_dir(e)->changed, true);
@@ -80,7 +80,7 @@ static void tick_busy(struct replicas *rs, struct age age)
     for (size_t i = 0; i < busy.keys.count && !atomic_load(&rs->stopping); i++) {
         const struct replica_key *key = &busy.keys.items[i];
         struct replica *r = replicas_find(rs, key->topic_id, key->index);
-        if (r != NULL)
+        if (r != nullptr)
             tick_one(r, age);
         replica_unref(r);
     }
@@ -113,7 +113,7 @@ void background_run(void *arg)
     struct replicas *rs = arg;
     int64_t checkpoint_ms = clock_monotonic_ms(), retention_ms = checkpoint_ms;
     int64_t strays_ms = checkpoint_ms;
-    replicas_each(rs, first_tick_ask, NULL);
+    replicas_each(rs, first_tick_ask, nullptr);
     while (!rest_for(&rs->rest, tick_ms(rs))) {
         int64_t now_ms = clock_monotonic_ms();
         struct age age = replicas_age(rs);

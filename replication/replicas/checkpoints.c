@@ -53,7 +53,7 @@ static void *parse_offset(const char *text)
 {
     char *end;
     int64_t offset = strtoll(text, &end, 10);
-    return end == text || offset < 0 ? NULL : (void *)(intptr_t)(offset + 1);
+    return end == text || offset < 0 ? nullptr : (void *)(intptr_t)(offset + 1);
 }
 
 static void *parse_id(const char *text)
@@ -65,15 +65,15 @@ static void *parse_id(const char *text)
 static void lines_parse(char *text, parse_value *parse, struct map *out)
 {
     char *line = strchr(text, '\n');
-    line = line ? strchr(line + 1, '\n') : NULL;
-    while (line != NULL && line[1] != '\0') {
+    line = line ? strchr(line + 1, '\n') : nullptr;
+    while (line != nullptr && line[1] != '\0') {
         char *start = line + 1;
         line = strchr(start, '\n');
-        if (line != NULL)
+        if (line != nullptr)
             *line = '\0';
         char *space = strrchr(start, ' ');
-        void *value = space != NULL ? parse(space + 1) : NULL;
-        if (value == NULL)
+        void *value = space != nullptr ? parse(space + 1) : nullptr;
+        if (value == nullptr)
             return;
         value = map_put(out, slice_of(start, (size_t)(space - start)), value);
         if (parse == parse_id)
@@ -86,7 +86,7 @@ static int file_read(const struct fs *fs, const struct log_dir *dir, enum checkp
                      struct map *out)
 {
     char path[FS_PATH_MAX];
-    char *text = NULL;
+    char *text = nullptr;
     snprintf(path, sizeof(path), "%s/%s", dir->path, NAMES[file]);
     int err = fs_read_text(fs, path, &text, CHECKPOINT_BYTES_MAX);
     if (err == 0)
@@ -103,16 +103,16 @@ static void marker_path(const struct log_dir *dir, char path[FS_PATH_MAX])
 static int64_t marker_epoch(const char *text)
 {
     const char *at = strstr(text, MARKER_EPOCH);
-    char *end = NULL;
+    char *end = nullptr;
     int64_t epoch = at ? strtoll(at + strlen(MARKER_EPOCH), &end, 10) : -1;
-    return at != NULL && end != at + strlen(MARKER_EPOCH) ? epoch : -1;
+    return at != nullptr && end != at + strlen(MARKER_EPOCH) ? epoch : -1;
 }
 
 /* Reads the id of the process that closed the folder. "": an older version wrote the marker. */
 static void marker_incarnation(const char *text, char out[UUID_TEXT_SIZE])
 {
     const char *at = strstr(text, MARKER_INCARNATION);
-    snprintf(out, UUID_TEXT_SIZE, "%s", at != NULL ? at + strlen(MARKER_INCARNATION) : "");
+    snprintf(out, UUID_TEXT_SIZE, "%s", at != nullptr ? at + strlen(MARKER_INCARNATION) : "");
 }
 
 void replicas_set_broker_epoch(struct replicas *rs, int64_t broker_epoch)
@@ -160,7 +160,7 @@ int64_t checkpoint_written_ms(const struct fs *fs, const struct log_dir *dir,
 int checkpoints_read(struct replicas *rs, struct log_dir *dir)
 {
     char path[FS_PATH_MAX];
-    char *text = NULL;
+    char *text = nullptr;
     int err = checkpoints_peek(rs->fs, dir);
     if (err != 0)
         return err;
@@ -169,7 +169,7 @@ int checkpoints_read(struct replicas *rs, struct log_dir *dir)
     dir->clean = err == 0;
     dir->clean_epoch = dir->clean ? marker_epoch(text) : -1;
     marker_incarnation(dir->clean ? text : "", dir->closed_by);
-    dir->had_journal = dir->clean && strstr(text, MARKER_JOURNAL) != NULL;
+    dir->had_journal = dir->clean && strstr(text, MARKER_JOURNAL) != nullptr;
     free(text);
     if (!dir->clean)
         return err == -ENOENT ? 0 : err;
@@ -213,10 +213,10 @@ struct checkpointed checkpoints_of(const struct log_dir *dir, struct slice topic
     const char *log = line_find(&dir->lines[CHECKPOINT_IDS], topic, index, LINE_OF_LOG);
     int64_t made_ms = 0, first_offset = INT64_MAX, repeated = INT64_MAX;
     uuid_to_text(topic_id, id);
-    if (log != NULL &&
+    if (log != nullptr &&
         sscanf(log, "%" SCNd64 ":%" SCNd64 ":%" SCNd64, &made_ms, &first_offset, &repeated) < 2)
         first_offset = INT64_MAX;
-    if (known != NULL && strcmp(known, id) != 0)
+    if (known != nullptr && strcmp(known, id) != 0)
         return (struct checkpointed){.first_offset = INT64_MAX};
     /* After a clean stop this overrules the log's own file, and it has no checksum. So one wrong
      * bit must not delete records. */
@@ -300,16 +300,16 @@ static void collect(void *arg, struct replica_entry *e)
     struct lines *ids = &c->lines[CHECKPOINT_IDS];
     char id[UUID_TEXT_SIZE];
     uuid_to_text(e->base.topic_id, id);
-    if (e->base.partition != NULL)
+    if (e->base.partition != nullptr)
         checkpoint_note(e);
     struct checkpointed said = e->checkpointed;
-    if (e->base.partition != NULL && log_has_truncation_note(partition_log(e->base.partition))) {
+    if (e->base.partition != nullptr && log_has_truncation_note(partition_log(e->base.partition))) {
         atomic_fetch_add(&e->refs, 1);
         vec_push(&c->truncated, e);
     }
     /* After a crash, a log that had not reached the shelf is loaded as any other. */
     if ((state_is_removed(e->state) && e->shelved != SHELF_GOING) ||
-        (e->base.partition == NULL && MUTANT(MUTANT_OFFLINE_FORGOTTEN)))
+        (e->base.partition == nullptr && MUTANT(MUTANT_OFFLINE_FORGOTTEN)))
         return;
     line_add(&c->lines[CHECKPOINT_RECOVERY_POINTS], e, said.recovery_point);
     line_add(&c->lines[CHECKPOINT_HIGH_WATERMARKS], e, said.high_watermark);
@@ -365,7 +365,7 @@ static void notes_end(struct collected *c, bool stored)
     FOR_EACH (entry, c->truncated.items, (ptrdiff_t)c->truncated.count) {
         struct replica_entry *e = *entry;
         mutex_lock(&e->base.lock);
-        if (stored && e->base.partition != NULL && e->log_dir == c->log_dir)
+        if (stored && e->base.partition != nullptr && e->log_dir == c->log_dir)
             log_recovery_point_stored(partition_log(e->base.partition));
         mutex_unlock(&e->base.lock);
         replica_unref(&e->base);

@@ -51,14 +51,14 @@ static bool must_stop(void *arg)
 {
     struct work *work = arg;
     mutex_lock(&work->replica->lock);
-    bool gone = replica_log(work->replica) == NULL || moves(work->replica);
+    bool gone = replica_log(work->replica) == nullptr || moves(work->replica);
     mutex_unlock(&work->replica->lock);
     return gone || atomic_load(&work->cleaner->stopping);
 }
 
 static bool may_purge(const struct cleaner *cleaner, struct replica *r) HOLDS(r->lock)
 {
-    return replica_log(r) != NULL &&
+    return replica_log(r) != nullptr &&
            partition_may_purge(r->partition, clock_monotonic_ms(), cleaner->replica_wait_ms);
 }
 
@@ -81,8 +81,9 @@ ORDER_BY(dirtiest_first, struct turn, clean_permille)
 /* Returns -1 if the log is not due. */
 static double dirty_ratio(struct replica *r, int64_t now_ms) HOLDS(r->lock)
 {
-    struct log *log = moves(r) ? NULL : replica_log(r);
-    return log != NULL ? log_dirty_ratio(log, now_ms, partition_compactable_end(r->partition)) : -1;
+    struct log *log = moves(r) ? nullptr : replica_log(r);
+    return log != nullptr ? log_dirty_ratio(log, now_ms, partition_compactable_end(r->partition))
+                          : -1;
 }
 
 static void consider(void *arg, struct replica *r)
@@ -93,7 +94,7 @@ static void consider(void *arg, struct replica *r)
     mutex_lock(&r->lock);
     (void)may_purge(round->cleaner, r); /* it notes since when a replica is down */
     double ratio = dirty_ratio(r, round->now_ms);
-    bool damaged = replica_log(r) != NULL && log_is_uncleanable(replica_log(r));
+    bool damaged = replica_log(r) != nullptr && log_is_uncleanable(replica_log(r));
     mutex_unlock(&r->lock);
     if (ratio >= 0 || damaged)
         vec_push(&round->turns,
@@ -108,10 +109,10 @@ static int swap(struct work *work)
     mutex_lock(&r->lock);
     loan_begin(ENTRY(r), LOAN_SHARED);
     struct log *log = replica_log(r);
-    enum error_code err = log != NULL ? compaction_swap(work->compaction, log) : ERR_NONE;
+    enum error_code err = log != nullptr ? compaction_swap(work->compaction, log) : ERR_NONE;
     ENTRY(r)->as_closed = false;
     replica_changed(ENTRY(r));
-    if (err != ERR_NONE && replica_log(r) != NULL && log_is_failed(log))
+    if (err != ERR_NONE && replica_log(r) != nullptr && log_is_failed(log))
         replica_offline(ENTRY(r), "compaction");
     loan_end(ENTRY(r));
     mutex_unlock(&r->lock);
@@ -156,7 +157,7 @@ static int compact_replica(struct cleaner *cleaner, struct replica *r, int64_t n
         work.compaction = compaction_begin(replica_log(r), &options, now_ms,
                                            partition_compactable_end(r->partition));
     mutex_unlock(&r->lock);
-    if (work.compaction == NULL)
+    if (work.compaction == nullptr)
         return -ECANCELED;
     int err = compaction_map(work.compaction);
     while (err == 0) {
@@ -210,7 +211,7 @@ static bool turn_take(struct cleaner *cleaner, struct turn *turn)
         return false;
     struct age age = replicas_age(cleaner->replicas);
     struct replica *r = replicas_find(cleaner->replicas, turn->key.topic_id, turn->key.index);
-    if (r == NULL || !age.expires || replica_log_dir(ENTRY(r))->compacts || cleaner->stopping) {
+    if (r == nullptr || !age.expires || replica_log_dir(ENTRY(r))->compacts || cleaner->stopping) {
         replica_unref(r);
         return false;
     }
@@ -228,7 +229,7 @@ static void failures_inherit(struct round *round, const struct round *before)
             map_put(&failed, MAP_KEY(old->key), old);
     FOR_EACH (turn, round->turns.items, round->turns.count) {
         const struct turn *old = map_find(&failed, MAP_KEY(turn->key));
-        if (old != NULL && turn->error == 0) {
+        if (old != nullptr && turn->error == 0) {
             turn->error = old->error;
             turn->failed_ms = old->failed_ms;
         }
@@ -253,8 +254,8 @@ static void failures_tell(const struct round *round, const struct log_dir *dir)
     int count = 0;
     FOR_EACH (turn, round->turns.items, round->turns.count) {
         struct replica *r =
-            turn->error != 0 ? replicas_find(rs, turn->key.topic_id, turn->key.index) : NULL;
-        if (r != NULL && replica_log_dir(ENTRY(r)) == dir && count++ == 0)
+            turn->error != 0 ? replicas_find(rs, turn->key.topic_id, turn->key.index) : nullptr;
+        if (r != nullptr && replica_log_dir(ENTRY(r)) == dir && count++ == 0)
             buffer_printf(&text, SLICE_FMT "-%d waits, because %s", SLICE_ARG(r->topic), r->index,
                           failure_text(turn->error));
         replica_unref(r);
@@ -311,7 +312,7 @@ static void options_take(struct cleaner *cleaner, const struct cleaner_options *
 void replicas_set_cleaner(struct replicas *rs, const struct cleaner_options *options)
 {
     struct cleaner *cleaner = rs->cleaner;
-    if (cleaner == NULL)
+    if (cleaner == nullptr)
         return;
     bool cut = atomic_load(&cleaner->backoff_ms) != options->backoff_ms;
     options_take(cleaner, options);
@@ -322,7 +323,7 @@ void replicas_set_cleaner(struct replicas *rs, const struct cleaner_options *opt
 struct cleaner *cleaner_start(struct replicas *rs, const struct cleaner_options *options)
 {
     if (!options->enabled)
-        return NULL;
+        return nullptr;
     struct cleaner *cleaner = mem_zalloc(sizeof(*cleaner));
     cleaner->replicas = rs;
     cleaner->replica_wait_ms = options->replica_wait_ms;
@@ -335,11 +336,11 @@ struct cleaner *cleaner_start(struct replicas *rs, const struct cleaner_options 
 
 void cleaner_stop(struct cleaner *cleaner)
 {
-    if (cleaner == NULL)
+    if (cleaner == nullptr)
         return;
     atomic_store(&cleaner->stopping, true);
     rest_end(&cleaner->rest);
-    pthread_join(cleaner->thread, NULL);
+    pthread_join(cleaner->thread, nullptr);
     FOR_EACH (dir, cleaner->replicas->dirs, cleaner->replicas->dirs_count)
         work_queue_stop(dir->cleaner);
     rest_deinit(&cleaner->working);

@@ -60,7 +60,7 @@ static void steps_run(void *arg)
     for (size_t i; (i = atomic_fetch_add(&c->next, 1)) < c->replicas.count;) {
         struct replica *r = c->replicas.items[i];
         mutex_lock(&r->lock);
-        if (r->partition == NULL || !c->step(c, ENTRY(r)))
+        if (r->partition == nullptr || !c->step(c, ENTRY(r)))
             atomic_fetch_add(&c->failed, 1);
         mutex_unlock(&r->lock);
     }

@@ -64,7 +64,7 @@ static int glance(const struct log_dir *dir)
 
 static void take_offline(void *reason, struct replica_entry *e)
 {
-    if (e->base.partition != NULL)
+    if (e->base.partition != nullptr)
         replica_offline(e, reason);
 }
 
@@ -145,9 +145,9 @@ static bool failure_end(struct log_dir *dir)
     for (bool freed = true; freed;) {
         mutex_lock(&dir->outage.lock);
         struct list *link = list_pop_front(&dir->outage.left_behind);
-        dir->failed = link != NULL;
+        dir->failed = link != nullptr;
         mutex_unlock(&dir->outage.lock);
-        if (link == NULL)
+        if (link == nullptr)
             return true;
         struct left_behind *left = CONTAINER_OF(link, struct left_behind, link);
         freed = left_retire(dir, left);
@@ -162,7 +162,7 @@ static bool is_same_disk(const struct log_dir *dir)
     char path[FS_PATH_MAX], *text;
     snprintf(path, sizeof(path), "%s/meta.properties", dir->path);
     bool same =
-        fs_read_text(dir->fs, path, &text, META_BYTES_MAX) == 0 && strstr(text, dir->id) != NULL;
+        fs_read_text(dir->fs, path, &text, META_BYTES_MAX) == 0 && strstr(text, dir->id) != nullptr;
     free(text);
     return same;
 }
@@ -216,7 +216,7 @@ bool replicas_add_late(struct replicas *rs)
     bool any = false;
     FOR_EACH (dir, rs->dirs, rs->dirs_count) {
         struct loading *late = atomic_load(&dir->outage.late);
-        if (late == NULL)
+        if (late == nullptr)
             continue;
         loading_merge(late);
         if (failure_end(dir)) {
@@ -225,7 +225,7 @@ bool replicas_add_late(struct replicas *rs)
                      dir->replicas_count);
         }
         reserve_open(dir);
-        loading_free(atomic_exchange(&dir->outage.late, NULL));
+        loading_free(atomic_exchange(&dir->outage.late, nullptr));
         any = true;
     }
     return any;
@@ -235,11 +235,11 @@ static void retry(struct log_dir *dir)
 {
     struct outage *o = &dir->outage;
     o->retry_ms = 0;
-    bool is_merged = atomic_load(&o->late) == NULL;
+    bool is_merged = atomic_load(&o->late) == nullptr;
     if (!dir->failed)
         return;
     if (dir->disk.broken) {
-        replicas_each_in(dir, give_up, NULL);
+        replicas_each_in(dir, give_up, nullptr);
     } else if (o->awaits_room) {
         load_late(dir);
     } else if (is_merged && is_same_disk(dir) && probe(dir) == 0 && failure_end(dir)) {
@@ -264,7 +264,7 @@ static void cause_find(void *arg, struct replica_entry *e)
     if (cause->error != 0 || e->disk_error == 0)
         return;
     cause->error = e->disk_error;
-    if (e->refused_path != NULL)
+    if (e->refused_path != nullptr)
         snprintf(cause->file, sizeof(cause->file), " for %s", e->refused_path);
 }
 

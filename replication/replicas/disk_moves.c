@@ -113,7 +113,7 @@ enum error_code replicas_move(struct replicas *rs, struct uuid topic_id, int32_t
     if (!replicas_loaded(rs))
         return ERR_REPLICA_NOT_AVAILABLE; /* the replica may be in any log folder */
     struct replica *r = replicas_find(rs, topic_id, index);
-    if (r == NULL) {
+    if (r == nullptr) {
         note_wanted(rs, topic_id, index, dir);
         return ERR_REPLICA_NOT_AVAILABLE;
     }
@@ -125,7 +125,7 @@ enum error_code replicas_move(struct replicas *rs, struct uuid topic_id, int32_t
     }
     mutex_unlock(&r->lock);
     replica_unref(r);
-    if (rs->mover != NULL)
+    if (rs->mover != nullptr)
         CHECK(sem_post(&rs->mover->work) == 0);
     return err;
 }
@@ -134,10 +134,10 @@ bool replica_find_copy(struct replica *r, struct replica_copy *copy)
 {
     const struct replica_entry *e = ENTRY(r);
     const struct move *move = e->move;
-    int64_t end = r->partition != NULL ? log_end_offset(r->partition->log)
-                  : loan_hides(e)      ? e->loan.view->log_end_offset
-                                       : 0;
-    bool under_way = move != NULL && move->dir == e->wanted_dir;
+    int64_t end = r->partition != nullptr ? log_end_offset(r->partition->log)
+                  : loan_hides(e)         ? e->loan.view->log_end_offset
+                                          : 0;
+    bool under_way = move != nullptr && move->dir == e->wanted_dir;
     *copy = (struct replica_copy){.dir = e->wanted_dir, .lag = end};
     if (under_way) {
         copy->size = move->size;
@@ -148,7 +148,7 @@ bool replica_find_copy(struct replica *r, struct replica_copy *copy)
 
 void move_free(struct move *move)
 {
-    if (move == NULL)
+    if (move == nullptr)
         return;
     partition_free(move->copy);
     buffer_deinit(&move->piece);
@@ -212,14 +212,14 @@ static struct move *move_begin(struct replica_entry *e, int dir,
     copy_folder(e, dir, path);
     /* The log may have lost tombstones while the disk of an earlier copy was missing. */
     if (compacted && partition_folder_remove(fs, path) != 0)
-        return NULL;
+        return nullptr;
     /* If the copy was begun before a restart, all of it is checked again. */
     enum error_code err =
         log_open(path, fs, &config->log, e->base.topic_id, false, 0, clock_wall_ms(), &log);
     if (err == ERR_CORRUPT_MESSAGE && partition_folder_remove(fs, path) == 0)
         err = log_open(path, fs, &config->log, e->base.topic_id, false, 0, clock_wall_ms(), &log);
     if (err != ERR_NONE)
-        return NULL;
+        return nullptr;
     struct move *move = mem_zalloc(sizeof(*move));
     move->dir = dir;
     move->history = history;
@@ -283,11 +283,11 @@ static bool ask(struct replica_entry *e, struct move *move, struct piece *out) H
     struct partition *p = e->base.partition;
     const struct log *copy = move->copy->log;
     *out = (struct piece){0};
-    if (p == NULL)
+    if (p == nullptr)
         return false;
     out->state = p->state;
     move->behind = log_bytes_between(p->log, log_end_offset(copy), log_end_offset(p->log));
-    out->err = partition_read(p, log_end_offset(copy), log_latest_epoch(copy, NULL),
+    out->err = partition_read(p, log_end_offset(copy), log_latest_epoch(copy, nullptr),
                               READ_TO_LOG_END, PIECE_BYTES, true, &out->read);
     /* The copy is one of this disk's records only, and knows nothing of the store. */
     out->read.log_start_offset = log_start_offset(p->log);
@@ -378,7 +378,7 @@ static int64_t flushes_take(struct replica_entry *e)
     flush_pause(e);
     loan_await_shown(e);
     struct partition *p = e->base.partition;
-    int64_t flushed = p != NULL ? log_flushed_end_offset(p->log) : 0;
+    int64_t flushed = p != nullptr ? log_flushed_end_offset(p->log) : 0;
     mutex_unlock(&e->base.lock);
     return flushed;
 }
@@ -387,7 +387,7 @@ static void flushes_return(struct replica_entry *e, const char *failed)
 {
     mutex_lock(&e->base.lock);
     loan_await_shown(e);
-    if (e->base.partition != NULL && failed != NULL)
+    if (e->base.partition != nullptr && failed != nullptr)
         replica_offline(e, failed);
     flush_continue(e);
     mutex_unlock(&e->base.lock);
@@ -427,16 +427,16 @@ static struct log *swap(struct replica_entry *e, struct move *move) HOLDS(e->bas
     const struct log *old = e->base.partition->log;
     /* Appends go on during this sync. So log_succeed() must find it done. */
     if (log_purges_copy(move->copy->log, old) != 0)
-        return NULL;
+        return nullptr;
     int64_t bytes = 1, copied = 0;
     while (bytes > 0 && copied < NEAR_BYTES) {
         if (!ask(e, move, &piece))
-            return NULL;
+            return nullptr;
         bytes = take(move, &piece, read_piece(move, &piece.read.log.range));
         copied += bytes;
     }
     if (bytes != 0 || state_is_removed(e->state) || !may_swap(e, move))
-        return NULL;
+        return nullptr;
     struct log *log = e->base.partition->log;
     folder_in(e, move->dir, path);
     int err = log_succeed(move->copy->log, log, path);
@@ -444,7 +444,7 @@ static struct log *swap(struct replica_entry *e, struct move *move) HOLDS(e->bas
         LOG_ERROR("cannot move a replica, its new folder cannot get its name",
                   "dir=%s error=\"%s\" next=\"it stays where it is\"", path, strerror(-err));
         e->wanted_dir = -1;
-        return NULL;
+        return nullptr;
     }
     e->former_dir = e->log_dir;
     e->log_dir = move->dir;
@@ -476,7 +476,7 @@ static int settle(struct replica_entry *e, const struct log *now, struct log *be
         log_close(before);
     if (there && old == 0)
         old = SYNC(MOVED_FROM, fs->sync_dir(fs->arg, parent));
-    flushes_return(e, NULL);
+    flushes_return(e, nullptr);
     if (there && old == 0)
         old = partition_folder_remove(fs, retired);
     if (old != 0)
@@ -501,24 +501,24 @@ static bool change_places(struct replica_entry *e, struct move *move)
 {
     int64_t flushed = flushes_take(e);
     int from = e->log_dir;
-    struct log *before = NULL, *now = NULL;
+    struct log *before = nullptr, *now = nullptr;
     if (come_near(e, move, flushed) == 0) {
         mutex_lock(&e->base.lock);
         /* Another borrower may wait for the flushes, which this thread has. */
-        if (e->loan.kind == LOAN_NONE && e->base.partition != NULL) {
+        if (e->loan.kind == LOAN_NONE && e->base.partition != nullptr) {
             loan_begin(e, LOAN_SHARED);
             before = swap(e, move);
             loan_end(e);
         }
-        now = before != NULL ? e->base.partition->log : NULL;
-        if (before != NULL) {
-            e->move = NULL;
+        now = before != nullptr ? e->base.partition->log : nullptr;
+        if (before != nullptr) {
+            e->move = nullptr;
             e->copy_dir = -1;
         }
         mutex_unlock(&e->base.lock);
     }
-    if (before == NULL) {
-        flushes_return(e, NULL);
+    if (before == nullptr) {
+        flushes_return(e, nullptr);
         return false;
     }
     dirs_recount(e->owner, from, move->dir);
@@ -557,11 +557,11 @@ static struct turn turn_of(struct replica_entry *e)
         e->wanted_dir = -1;
     }
     turn.wanted_dir = state_is_removed(e->state) ? -1 : e->wanted_dir;
-    turn.readable = p != NULL && p->role != PARTITION_NONE && !log_is_compacting(p->log);
-    if (p != NULL) {
+    turn.readable = p != nullptr && p->role != PARTITION_NONE && !log_is_compacting(p->log);
+    if (p != nullptr) {
         turn.config = p->config;
         turn.compacted = log_is_compacted(p->log);
-        turn.outdated = e->move != NULL && is_outdated(e, e->move);
+        turn.outdated = e->move != nullptr && is_outdated(e, e->move);
         turn.history = history_of(e);
         turn.bytes = log_size_bytes(p->log);
     }
@@ -574,7 +574,7 @@ static bool move_set(struct replica_entry *e, struct move *move, int dir)
 {
     mutex_lock(&e->base.lock);
     bool may = !state_is_removed(e->state);
-    e->move = may ? move : NULL;
+    e->move = may ? move : nullptr;
     e->copy_dir = dir;
     mutex_unlock(&e->base.lock);
     return may;
@@ -594,7 +594,7 @@ static void copy_delete(struct replica_entry *e, struct move *move, int dir)
 {
     const struct fs *fs = e->owner->dirs[dir].fs;
     char path[FS_PATH_MAX], retired[FS_PATH_MAX];
-    (void)move_set(e, NULL, -1);
+    (void)move_set(e, nullptr, -1);
     move_free(move);
     copy_folder(e, dir, path);
     partition_folder_name(path, rng_system_uuid(), "-delete", retired);
@@ -630,7 +630,7 @@ static enum progress could_not(struct replica_entry *e, struct move *move, int e
     move->retry_ms = clock_monotonic_ms() + RETRY_MS;
     if (log_is_failed(move->copy->log)) {
         dirs_suspect(e->owner, move->dir, err);
-        (void)move_set(e, NULL, move->dir);
+        (void)move_set(e, nullptr, move->dir);
         move_free(move);
     }
     return PROGRESS_AWAITED;
@@ -693,7 +693,7 @@ static enum progress turn(struct mover *m, struct replica_entry *e, const struct
     if (!has_room(e, &t, round->lacking_bytes[t.wanted_dir]))
         return await_room(e, t.wanted_dir);
     e->room_look_ms = 0;
-    if (e->move != NULL)
+    if (e->move != nullptr)
         return e->move->retry_ms <= clock_monotonic_ms() ? copy_on(m, e, e->move)
                                                          : PROGRESS_AWAITED;
     struct move *move = move_begin(e, t.wanted_dir, &t.config, t.compacted, t.history);
@@ -701,7 +701,7 @@ static enum progress turn(struct mover *m, struct replica_entry *e, const struct
         copy_delete(e, move, t.wanted_dir);
         return PROGRESS_NONE;
     }
-    if (move == NULL)
+    if (move == nullptr)
         give_up(e, t.wanted_dir);
     return PROGRESS_AWAITED; /* the next turn fills the copy, or deletes what there is of it */
 }
@@ -712,10 +712,10 @@ static enum progress turn(struct mover *m, struct replica_entry *e, const struct
 static int64_t copy_lacking_bytes(const struct replica_entry *e) HOLDS(e->base.lock)
 {
     const struct partition *p = e->base.partition;
-    int64_t bytes = p != NULL       ? log_size_bytes(p->log)
+    int64_t bytes = p != nullptr    ? log_size_bytes(p->log)
                     : loan_hides(e) ? e->loan.view->size_bytes
                                     : 0;
-    return MAX(bytes - (e->move != NULL ? e->move->size : 0), (int64_t)0);
+    return MAX(bytes - (e->move != nullptr ? e->move->size : 0), (int64_t)0);
 }
 
 /* Updates the replica's part of the round's sums. */
@@ -767,10 +767,10 @@ static enum progress turns(struct mover *m)
     replicas_each(m->replicas, consider, &round);
     FOR_EACH (it, round.moving.items, (ptrdiff_t)round.moving.count) {
         struct replica *r = atomic_load(&m->stopping)
-                                ? NULL
+                                ? nullptr
                                 : replicas_find(m->replicas, it->key.topic_id, it->key.index);
-        enum progress p = r != NULL ? turn(m, ENTRY(r), &round) : PROGRESS_NONE;
-        if (r != NULL)
+        enum progress p = r != nullptr ? turn(m, ENTRY(r), &round) : PROGRESS_NONE;
+        if (r != nullptr)
             round_recount(&round, it, ENTRY(r));
         if (most != PROGRESS_MADE && p != PROGRESS_NONE)
             most = p;
@@ -797,7 +797,7 @@ static void mover_run(void *arg)
 struct mover *mover_start(struct replicas *rs, const struct mover_options *options)
 {
     if (rs->dirs_count < 2)
-        return NULL;
+        return nullptr;
     struct mover *m = mem_zalloc(sizeof(*m));
     m->replicas = rs;
     m->bytes_per_second = options->bytes_per_second > 0 ? options->bytes_per_second : INT64_MAX;
@@ -809,18 +809,18 @@ struct mover *mover_start(struct replicas *rs, const struct mover_options *optio
 
 void replicas_set_move_rate(struct replicas *rs, int64_t bytes_per_second)
 {
-    if (rs->mover != NULL)
+    if (rs->mover != nullptr)
         atomic_store(&rs->mover->bytes_per_second, bytes_per_second);
 }
 
 void mover_stop(struct mover *m)
 {
-    if (m == NULL)
+    if (m == nullptr)
         return;
     atomic_store(&m->stopping, true);
     rest_end(&m->rest);
     CHECK(sem_post(&m->work) == 0);
-    pthread_join(m->thread, NULL);
+    pthread_join(m->thread, nullptr);
     rest_deinit(&m->rest);
     sem_destroy(&m->work);
     free(m);

@@ -102,7 +102,7 @@ void flush_await(struct replica_entry *e, enum flush_state state)
 {
     while (e->flush != state) {
         mutex_unlock(&e->base.lock);
-        nanosleep(&(struct timespec){.tv_nsec = 1000000}, NULL);
+        nanosleep(&(struct timespec){.tv_nsec = 1000000}, nullptr);
         mutex_lock(&e->base.lock);
     }
 }
@@ -126,7 +126,7 @@ void flush_continue(struct replica_entry *e)
 static void follower_flushed(const struct replica_entry *e, const struct partition *p)
 {
     const struct replicas_callbacks *callbacks = &e->owner->options.callbacks;
-    if (callbacks->follower_flushed != NULL)
+    if (callbacks->follower_flushed != nullptr)
         callbacks->follower_flushed(callbacks->arg, partition_leader(p), e->base.topic_id,
                                     e->base.index);
 }
@@ -151,9 +151,9 @@ void flush_finish(struct replica_entry *e, struct log_flush *flush, int sync_err
     }
     flush_ended(e);
     e->flushed_ms = clock_monotonic_ms();
-    if (p == NULL) { /* the replica was removed meanwhile */
+    if (p == nullptr) { /* the replica was removed meanwhile */
         /* The shelf syncs the log again, but the kernel reports a lost write only once. */
-        if (sync_error != 0 && e->shelved == SHELF_GOING && e->left != NULL)
+        if (sync_error != 0 && e->shelved == SHELF_GOING && e->left != nullptr)
             (void)!log_flush_end(partition_log(e->left), flush, sync_error);
         else
             log_flush_drop(flush);
@@ -199,8 +199,8 @@ struct log *flush_begin(struct replica_entry *e, struct log_flush *flush, bool s
     e->dirty = loan_hides(e); /* then it is queued again when the loan ends */
     /* The log stays open during the flush. A replica goes offline only after it, and a removed one
      * keeps its log until the last reference is gone. */
-    struct log *log = p != NULL ? partition_log(p) : NULL;
-    bool any = log != NULL && (!syncs || flush_write_held(e)) && log_flush_begin(log, flush);
+    struct log *log = p != nullptr ? partition_log(p) : nullptr;
+    bool any = log != nullptr && (!syncs || flush_write_held(e)) && log_flush_begin(log, flush);
     e->flushes_new_files = any && log_has_new_files(log);
     if (any && !syncs)
         writer_offer(replica_log_dir(e)->writer, log, flush);
@@ -208,13 +208,13 @@ struct log *flush_begin(struct replica_entry *e, struct log_flush *flush, bool s
         /* Another thread (a clean stop) has flushed the log already. A follower's fetcher may still
          * wait for the callback. */
         flush_ended(e);
-        if (log != NULL && (e->state == REPLICA_FAILING || log_is_failed(log)))
+        if (log != nullptr && (e->state == REPLICA_FAILING || log_is_failed(log)))
             replica_offline(e, "flush");
-        else if (log != NULL && partition_role(p) == PARTITION_FOLLOWER)
+        else if (log != nullptr && partition_role(p) == PARTITION_FOLLOWER)
             follower_flushed(e, p);
     }
     mutex_unlock(&e->base.lock);
-    return any ? log : NULL;
+    return any ? log : nullptr;
 }
 
 void flush_end(struct replica_entry *e, struct log_flush *flush, int sync_error, bool holds)
@@ -238,7 +238,7 @@ static void flush_run(void *entry)
     struct log_flush flush = {0};
     thread_set_role(&FLUSH);
     struct log *log = flush_begin(e, &flush, true);
-    if (log != NULL) {
+    if (log != nullptr) {
         flush.helpers = e->owner->options.flush_threads / ++dir->flushers_busy - 1;
         int err = writer_sync_segments(dir->writer, log, &flush);
         dir->flushers_busy--;

@@ -29,7 +29,7 @@ static void retain(struct replica_entry *e, struct age age)
         writer_hurry(replica_log_dir(e)->writer);
     e->start_unnoted |= gone > 0;
     replica_changed(e);
-    if (e->base.partition != NULL && log_is_failed(log))
+    if (e->base.partition != nullptr && log_is_failed(log))
         replica_offline(e, "retention");
 }
 
@@ -47,7 +47,7 @@ static void visit(void *arg, struct replica_entry *e)
     if (atomic_load(&e->owner->stopping))
         return;
     loan_begin(e, LOAN_SHARED);
-    if (e->base.partition != NULL && replica_log_dir(e) == pass->dir)
+    if (e->base.partition != nullptr && replica_log_dir(e) == pass->dir)
         pass->step(e, pass->age);
     loan_end(e);
 }
@@ -60,7 +60,7 @@ static void pass_run(struct log_dir *dir, void (*step)(struct replica_entry *e, 
 static void note_owing(void *arg, struct replica_entry *e)
 {
     struct drain *owing = arg;
-    if (e->base.partition == NULL)
+    if (e->base.partition == nullptr)
         return;
     struct segment *const *first;
     size_t count = log_owing_segments(partition_log(e->base.partition), &first);

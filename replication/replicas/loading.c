@@ -124,7 +124,7 @@ static enum error_code open_log(struct replica_entry *e, const struct partition_
     const struct checkpointed *said = &e->checkpointed;
     /* If this offset is from an earlier log, recovery only accepts gaps that it would report. */
     log_config.cleaned_offset = said->cleaned_offset;
-    log_config.canceled = atomic_load(&rs->loaded) ? NULL : &rs->load_canceled;
+    log_config.canceled = atomic_load(&rs->loaded) ? nullptr : &rs->load_canceled;
     bool clean = dir->clean && !e->was_open;
     replica_folder(e, path);
     int rc = log_config.identified ? 0 : compare_made(e, path);
@@ -162,7 +162,7 @@ static void refusal_keep(struct replica_entry *e, enum error_code err)
 {
     const struct disk_refusal *last = disk_last_refusal();
     free(e->refused_path);
-    e->refused_path = NULL;
+    e->refused_path = nullptr;
     if (err != ERR_KAFKA_STORAGE_ERROR || last->error == 0 || fs_error_passes(last->error))
         return;
     e->disk_error = last->error;
@@ -208,7 +208,7 @@ void replica_close_log(struct replica_entry *e, enum replica_state to)
     }
     e->was_open = true;
     e->closed_in_epoch = partition_leader_epoch(p);
-    e->base.partition = NULL;
+    e->base.partition = nullptr;
     replica_enter(e, to);
     partition_free(p);
 }
@@ -224,11 +224,11 @@ void replica_drop_unsynced(struct replica_entry *e)
 static const char *folder_dash(const char *name, int32_t *index)
 {
     const char *dash = strrchr(name, '-');
-    char *end = NULL;
+    char *end = nullptr;
     long value = dash ? strtol(dash + 1, &end, 10) : -1;
-    if (dash == NULL || dash == name || end == dash + 1 || *end != '\0' || value < 0 ||
+    if (dash == nullptr || dash == name || end == dash + 1 || *end != '\0' || value < 0 ||
         value > INT32_MAX)
-        return NULL;
+        return nullptr;
     *index = (int32_t)value;
     return dash;
 }
@@ -247,10 +247,10 @@ static bool continues(const struct log *x, const struct log *y)
  * with more. It may have more, so it must not be replaced by the other one. */
 static bool goes_further(const struct replica_entry *a, const struct replica_entry *b)
 {
-    if (a->base.partition == NULL || b->base.partition == NULL)
-        return a->base.partition == NULL;
+    if (a->base.partition == nullptr || b->base.partition == nullptr)
+        return a->base.partition == nullptr;
     const struct log *x = partition_log(a->base.partition), *y = partition_log(b->base.partition);
-    int32_t x_epoch = log_latest_epoch(x, NULL), y_epoch = log_latest_epoch(y, NULL);
+    int32_t x_epoch = log_latest_epoch(x, nullptr), y_epoch = log_latest_epoch(y, nullptr);
     return x_epoch != y_epoch && !continues(x, y) && !continues(y, x)
                ? x_epoch > y_epoch
                : log_end_offset(x) > log_end_offset(y);
@@ -265,7 +265,7 @@ static bool has_all_of(const struct replica_entry *more, const struct replica_en
     int64_t x_end, y_end, end = log_end_offset(y);
     if (log_start_offset(x) >= end)
         return true;
-    log_epoch_end(x, log_latest_epoch(y, NULL), &epoch, &x_end);
+    log_epoch_end(x, log_latest_epoch(y, nullptr), &epoch, &x_end);
     log_epoch_end(y, epoch, &same, &y_end);
     return epoch >= 0 && same == epoch && MIN(x_end, y_end) >= end;
 }
@@ -278,19 +278,20 @@ static struct replica_entry *table_put(struct loading *l, struct replica_entry *
     struct replica_key key = replica_key(e->base.topic_id, e->base.index);
     mutex_lock(&l->lock);
     struct replica_entry *other = map_find(&l->table, MAP_KEY(key));
-    bool stays = other == NULL || goes_further(e, other);
+    bool stays = other == nullptr || goes_further(e, other);
     if (stays) {
         map_put(&l->table, MAP_KEY(key), e);
         replica_log_dir(e)->replicas_count++;
     }
-    if (stays && other != NULL)
+    if (stays && other != nullptr)
         replica_log_dir(other)->replicas_count--;
-    bool known = other != NULL && other->base.partition != NULL && e->base.partition != NULL;
+    bool known =
+        other != nullptr && other->base.partition != nullptr && e->base.partition != nullptr;
     struct replica_entry *left = stays ? other : e;
     if (known) {
         left->kept_aside = !has_all_of(stays ? e : other, left);
         replica_leave_log(left);
-    } else if (left != NULL) {
+    } else if (left != nullptr) {
         vec_push(&replica_log_dir(left)->left_alone, left);
     }
     mutex_unlock(&l->lock);
@@ -308,7 +309,7 @@ static void second_log_end(struct replica_entry *other)
                                  : "deleted, the other folder has all its records");
     if (state_is_removed(other->state))
         replica_unref(&other->base);
-    else if (other->base.partition != NULL)
+    else if (other->base.partition != nullptr)
         replica_close_log(other, REPLICA_FAILED);
 }
 
@@ -319,7 +320,7 @@ static void add_entry(struct loading *l, struct replica_entry *e, enum error_cod
     if (err != ERR_NONE)
         LOG_ERROR("cannot open a partition's log, the replica is offline", "dir=%s error=%s", path,
                   error_name(err));
-    if (other != NULL)
+    if (other != nullptr)
         second_log_end(other);
 }
 
@@ -340,7 +341,7 @@ static void drop_half_made(const struct fs *fs, const char *path, int err)
 static bool id_find(const struct log_dir *dir, struct slice topic, int32_t index, struct uuid *id)
 {
     const char *text = checkpoint_id(dir, topic, index);
-    return text != NULL && uuid_from_text(slice_from_text(text), id) == 0;
+    return text != nullptr && uuid_from_text(slice_from_text(text), id) == 0;
 }
 
 /* The settings until the replica gets its role. The topic's own settings are not known yet, so
@@ -401,11 +402,11 @@ static bool future_key(const struct fs *fs, const char *path, struct replica_key
     const char *slash = strrchr(path, '/');
     snprintf(name, sizeof(name), "%s", slash + 1);
     char *dot = strrchr(name, '.');
-    if (dot == NULL)
+    if (dot == nullptr)
         return false;
     *dot = '\0';
     int64_t made;
-    if (folder_dash(name, &index) == NULL || partition_metadata_read(fs, path, &id, &made) != 0)
+    if (folder_dash(name, &index) == nullptr || partition_metadata_read(fs, path, &id, &made) != 0)
         return false;
     *key = replica_key(id, index);
     return true;
@@ -442,12 +443,12 @@ static void future_resume(struct loading *l, int dir, const char *name, bool all
     snprintf(path, sizeof(path), "%s/%s", rs->dirs[dir].path, name);
     struct replica_key key;
     struct replica_entry *e =
-        future_key(rs->fs, path, &key) ? map_find(&l->table, MAP_KEY(key)) : NULL;
-    bool moves = e != NULL && e->log_dir != dir && e->wanted_dir < 0;
+        future_key(rs->fs, path, &key) ? map_find(&l->table, MAP_KEY(key)) : nullptr;
+    bool moves = e != nullptr && e->log_dir != dir && e->wanted_dir < 0;
     if (moves)
         e->wanted_dir = e->copy_dir = dir;
     else if (all_there)
-        future_end(rs->fs, path, e != NULL);
+        future_end(rs->fs, path, e != nullptr);
 }
 
 /* --- Missing replicas --- */
@@ -457,10 +458,10 @@ static bool line_parse(struct slice key, const char *id_text, struct slice *topi
                        struct uuid *id)
 {
     const char *space = memrchr(key.data, ' ', key.size);
-    if (space == NULL || id_text == NULL || uuid_from_text(slice_from_text(id_text), id) != 0)
+    if (space == nullptr || id_text == nullptr || uuid_from_text(slice_from_text(id_text), id) != 0)
         return false;
     *topic = slice_of(key.data, (size_t)(space - (const char *)key.data));
-    *index = (int32_t)strtol(space + 1, NULL, 10);
+    *index = (int32_t)strtol(space + 1, nullptr, 10);
     return topic->size > 0 && *index >= 0;
 }
 
@@ -491,12 +492,12 @@ static void add_missing(struct loading *l, int log_dir, struct slice key, int64_
         !line_parse(key, map_find(&dir->lines[CHECKPOINT_IDS], key), &topic, &index, &id))
         return;
     struct replica_key replica = replica_key(id, index);
-    if (map_find(&l->table, MAP_KEY(replica)) != NULL || shelf_has(l->rs, id, index) ||
+    if (map_find(&l->table, MAP_KEY(replica)) != nullptr || shelf_has(l->rs, id, index) ||
         belongs_to_another(l->rs, dir, topic, index, id))
         return;
-    struct replica *moved = l->late != NULL ? replicas_find(l->rs, id, index) : NULL;
+    struct replica *moved = l->late != nullptr ? replicas_find(l->rs, id, index) : nullptr;
     replica_unref(moved);
-    if (moved != NULL)
+    if (moved != nullptr)
         return;
     struct replica_entry *e = replica_entry_new(l->rs, log_dir, topic, id, index);
     e->checkpointed = checkpoints_of(dir, topic, index, id);
@@ -534,7 +535,7 @@ static int folder_found(void *arg, const char *name)
     struct loading_dir *dir = arg;
     struct replicas *rs = dir->loading->rs;
     int32_t index;
-    if (folder_dash(name, &index) != NULL) {
+    if (folder_dash(name, &index) != nullptr) {
         vec_push(&dir->names, mem_strdup(name));
     } else if (file_name_ends_with(name, FUTURE_FOLDER)) {
         vec_push(&dir->futures, mem_strdup(name));
@@ -615,7 +616,7 @@ static void loader_run(void *arg)
 
 static int threads_a_dir(const struct replicas_options *options)
 {
-    int count = options->callbacks.recovery_threads != NULL
+    int count = options->callbacks.recovery_threads != nullptr
                     ? options->callbacks.recovery_threads(options->callbacks.arg)
                     : options->recovery_threads;
     return count > 0 ? MIN(count, THREADS_A_DIR_MAX) : THREADS_A_DIR;
@@ -659,7 +660,7 @@ static void load_all(struct loading *l)
     int done;
     while (loaders_keep(l, &done)) {
         struct timespec pause = {.tv_nsec = PROGRESS_POLL_MS * 1000000};
-        nanosleep(&pause, NULL);
+        nanosleep(&pause, nullptr);
         int64_t now_ms = clock_monotonic_ms();
         if (now_ms - told_ms < every_ms || done == 0)
             continue;
@@ -668,7 +669,7 @@ static void load_all(struct loading *l)
                  (long long)loading_seconds_left(now_ms - l->started_ms, done, l->total));
     }
     FOR_EACH (thread, l->threads.items, (ptrdiff_t)l->threads.count)
-        pthread_join(*thread, NULL);
+        pthread_join(*thread, nullptr);
     vec_deinit(&l->threads);
 }
 
@@ -687,7 +688,7 @@ static struct loading *loading_alloc(struct replicas *rs, struct log_dir *late)
 
 struct loading *loading_new(struct replicas *rs, bool *usable)
 {
-    struct loading *l = loading_alloc(rs, NULL);
+    struct loading *l = loading_alloc(rs, nullptr);
     int failed = 0;
     for (int i = 0; i < rs->dirs_count; i++) {
         dir_list(&l->dirs[i]);
@@ -741,7 +742,7 @@ int loading_late(struct log_dir *dir, struct loading **out)
     struct replicas *rs = dir->owner;
     struct loading *l = loading_alloc(rs, dir);
     struct loading_dir *found = &l->dirs[dir - rs->dirs];
-    *out = NULL;
+    *out = nullptr;
     int rc = dir_replay(rs, found->index);
     if (rc == 0)
         rc = checkpoints_peek(rs->fs, dir);
@@ -764,7 +765,7 @@ int loading_late(struct log_dir *dir, struct loading **out)
 static void late_log_end(struct replica_entry *e, struct replica_entry *served)
 {
     mutex_lock(&served->base.lock);
-    bool known = served->base.partition != NULL && e->base.partition != NULL;
+    bool known = served->base.partition != nullptr && e->base.partition != nullptr;
     e->kept_aside = known && !has_all_of(served, e);
     mutex_unlock(&served->base.lock);
     if (known)
@@ -803,7 +804,7 @@ void loading_merge(struct loading *l)
     MAP_FOR_EACH (entry, &l->table) {
         struct replica_entry *e = entry->value;
         struct replica *served = replicas_find(rs, e->base.topic_id, e->base.index);
-        if (served != NULL)
+        if (served != nullptr)
             late_log_end(e, ENTRY(served));
         else
             replicas_add(rs, e);
@@ -818,14 +819,14 @@ void loading_merge(struct loading *l)
 
 void loading_free(struct loading *l)
 {
-    if (l == NULL)
+    if (l == nullptr)
         return;
     struct replicas *rs = l->rs;
     MAP_FOR_EACH (entry, &l->table)
         replica_unref(&((struct replica_entry *)entry->value)->base);
     map_deinit(&l->table);
     for (int i = 0; i < rs->dirs_count; i++) {
-        if (l->late == NULL || l->late == &rs->dirs[i])
+        if (l->late == nullptr || l->late == &rs->dirs[i])
             checkpoints_forget(&rs->dirs[i]);
         FOR_EACH (name, l->dirs[i].shelved.items, (ptrdiff_t)l->dirs[i].shelved.count)
             free(*name);

@@ -16,7 +16,7 @@ TS_(no_thread_safety_analysis) static void unlock(struct waiting_hook *hook)
     if (e->loan.kind == LOAN_ALONE) {
         e->loan.has_hidden = true;
         e->loan.hidden = e->base.partition;
-        e->base.partition = NULL;
+        e->base.partition = nullptr;
     }
     mutex_unlock(&e->base.lock);
 }
@@ -28,7 +28,7 @@ TS_(no_thread_safety_analysis) static void lock(struct waiting_hook *hook)
     e->loan.waits = false;
     if (e->loan.kind == LOAN_ALONE)
         e->base.partition = e->loan.hidden;
-    e->loan.hidden = NULL;
+    e->loan.hidden = nullptr;
 }
 
 void loan_init(struct loan *loan)
@@ -84,34 +84,34 @@ static void catch_up(struct replica_entry *e)
         replica_leave_log(e);
     if (e->state == REPLICA_ONLINE && replica_log_dir(e)->failed)
         replica_enter(e, REPLICA_FAILING);
-    if (e->loan.flush != NULL)
+    if (e->loan.flush != nullptr)
         flush_finish(e, e->loan.flush, e->loan.flush_error, false);
-    else if (e->dirty && e->flush == FLUSH_IDLE && e->base.partition != NULL)
+    else if (e->dirty && e->flush == FLUSH_IDLE && e->base.partition != nullptr)
         flush_queue(e);
     free(e->loan.flush);
-    e->loan.flush = NULL;
+    e->loan.flush = nullptr;
     replica_set_busy(e);
 }
 
 void loan_end(struct replica_entry *e)
 {
     struct loan *loan = &e->loan;
-    if (loan->has_hidden && e->base.partition != NULL)
+    if (loan->has_hidden && e->base.partition != nullptr)
         (void)!log_store_lowered(partition_log(e->base.partition));
-    waiting_set_hook(NULL);
+    waiting_set_hook(nullptr);
     loan->kind = LOAN_NONE;
     free(loan->view);
-    loan->view = NULL;
+    loan->view = nullptr;
     if (loan->has_hidden)
         catch_up(e);
     if (e->state == REPLICA_FAILING)
         replica_offline(e, "it failed during other work");
-    if (loan->overdue_in != NULL)
+    if (loan->overdue_in != nullptr)
         atomic_fetch_sub(&loan->overdue_in->overdue_loans, 1);
-    if (loan->overdue_in != NULL && (e->base.partition != NULL || state_is_removed(e->state)))
+    if (loan->overdue_in != nullptr && (e->base.partition != nullptr || state_is_removed(e->state)))
         replicas_roles_due(e->owner);
     loan->has_hidden = false;
-    loan->overdue_in = NULL;
+    loan->overdue_in = nullptr;
     CHECK(replica_invariant(e));
     pthread_cond_broadcast(&loan->ended);
 }
@@ -139,7 +139,7 @@ bool loan_await(struct replica_entry *e)
         waits = pthread_cond_timedwait(&e->loan.ended, &e->base.lock.m, &until) == 0;
     if (e->loan.kind == LOAN_NONE)
         return true;
-    if (e->loan.overdue_in == NULL) {
+    if (e->loan.overdue_in == nullptr) {
         e->loan.overdue_in = replica_log_dir(e);
         atomic_fetch_add(&e->loan.overdue_in->overdue_loans, 1);
     }

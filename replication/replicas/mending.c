@@ -20,8 +20,9 @@
 
 struct log *replica_log(struct replica *r)
 {
-    return r->partition != NULL && !state_is_removed(ENTRY(r)->state) ? partition_log(r->partition)
-                                                                      : NULL;
+    return r->partition != nullptr && !state_is_removed(ENTRY(r)->state)
+               ? partition_log(r->partition)
+               : nullptr;
 }
 
 bool replica_close_segment(struct replica *r, const struct segment *seg,
@@ -78,7 +79,7 @@ void replicas_mend(struct replicas *rs, struct uuid topic_id, int32_t partition,
                    struct slice records)
 {
     struct replica *r = replicas_find(rs, topic_id, partition);
-    if (r == NULL)
+    if (r == nullptr)
         return;
     mutex_lock(&r->lock);
     struct repair *repair = &ENTRY(r)->repair;
@@ -93,14 +94,14 @@ void replicas_mend(struct replicas *rs, struct uuid topic_id, int32_t partition,
 static int damaged_segment(struct replica *r, struct segment **out) HOLDS(r->lock)
 {
     struct log *log = replica_log(r);
-    *out = NULL;
-    if (log == NULL)
+    *out = nullptr;
+    if (log == nullptr)
         return 0;
     struct segment *seg = log_segment_at(log, ENTRY(r)->repair.segment);
     if (seg->base_offset != ENTRY(r)->repair.segment || seg == log_active_segment(log))
         return 0;
     int err = segment_pin(seg);
-    *out = err == 0 ? seg : NULL;
+    *out = err == 0 ? seg : nullptr;
     return err == 0 ? 1 : err;
 }
 
@@ -150,11 +151,12 @@ static void log_mended(const struct segment *seg, const struct repair *repair, i
                  "segment=%s position=%" PRId64 " offset=%" PRId64 " bytes=%" PRId64, seg->path,
                  repair->position, repair->offset, size);
     else
-        LOG_WARN(
-            "could not mend a cold segment",
-            "segment=%s offset=%" PRId64 " reason=\"%s\" next=\"%s\"", seg != NULL ? seg->path : "",
-            repair->offset, err == 0 ? "the leader's records do not fit" : strerror(-err),
-            size < 0 ? "tried again" : "it is fetched again when another replica has the records");
+        LOG_WARN("could not mend a cold segment",
+                 "segment=%s offset=%" PRId64 " reason=\"%s\" next=\"%s\"",
+                 seg != nullptr ? seg->path : "", repair->offset,
+                 err == 0 ? "the leader's records do not fit" : strerror(-err),
+                 size < 0 ? "tried again"
+                          : "it is fetched again when another replica has the records");
 }
 
 void replica_mend(struct replica *r)
@@ -187,7 +189,7 @@ void replica_mend(struct replica *r)
     note_mended(r, &repair, hopeless ? REPAIR_HOPELESS : err != 0 ? REPAIR_PENDING : REPAIR_NONE);
     if (found != 0)
         log_mended(seg, &repair, size, err);
-    if (seg != NULL)
+    if (seg != nullptr)
         segment_unpin(seg);
     buffer_deinit(&repair.records);
 }
@@ -219,7 +221,7 @@ void replica_heal(struct replica *r)
     int32_t leader = -1;
     mutex_lock(&r->lock);
     enum scrub_next next = SCRUB_WAIT;
-    if (replica_is_damaged(e) && replica_log(r) != NULL) {
+    if (replica_is_damaged(e) && replica_log(r) != nullptr) {
         struct log *log = replica_log(r);
         /* No leader gives out what is below the log start. */
         if (e->repair.offset < log_start_offset(log))
@@ -238,8 +240,8 @@ void replica_heal(struct replica *r)
     mutex_unlock(&r->lock);
     if (next == SCRUB_MEND)
         replica_mend(r);
-    if (next == SCRUB_LEAVE && up->replica_failed != NULL)
+    if (next == SCRUB_LEAVE && up->replica_failed != nullptr)
         up->replica_failed(up->arg, r->topic_id, r->index, true);
-    if (next == SCRUB_ASK && up->fetch_for_repair != NULL)
+    if (next == SCRUB_ASK && up->fetch_for_repair != nullptr)
         up->fetch_for_repair(up->arg, r->topic_id, r->index, leader, offset);
 }

@@ -39,7 +39,7 @@ static void file_path(const struct log_dir *dir, char path[FS_PATH_MAX])
 static struct slice value_of(const char *text, const char *key)
 {
     size_t size = strlen(key);
-    for (const char *line = text; line != NULL; line = strchr(line, '\n')) {
+    for (const char *line = text; line != nullptr; line = strchr(line, '\n')) {
         line += *line == '\n';
         if (strncmp(line, key, size) == 0 && line[size] == '=')
             return slice_of(line + size + 1, strcspn(line + size + 1, "\r\n"));
@@ -54,7 +54,7 @@ static int read_checked(const struct fs *fs, const char *path, char **text)
     if (err != 0 || text_checksum_check(*text) != TEXT_DAMAGED)
         return err;
     free(*text);
-    *text = NULL;
+    *text = nullptr;
     return -EBADMSG;
 }
 
@@ -112,8 +112,8 @@ int meta_properties_load(struct replicas *rs, struct log_dir *dir)
     snprintf(self, sizeof(self), "%" PRId32, rs->options.node_id);
     struct slice node_id = value_of(text, "node.id");
     const char *journal = strstr(text, JOURNAL);
-    if (journal != NULL && !slice_is_null(node_id)) {
-        dir->journal_id = strtoll(journal + strlen(JOURNAL), NULL, 10);
+    if (journal != nullptr && !slice_is_null(node_id)) {
+        dir->journal_id = strtoll(journal + strlen(JOURNAL), nullptr, 10);
         node_id.size = strcspn((const char *)node_id.data, " \r\n");
     }
     if (!slice_is_null(node_id) && !slice_equals_text(node_id, self)) {
@@ -157,7 +157,7 @@ int replicas_folder_owner(const struct fs *fs, const char *path, struct folder_o
         return err;
     struct slice node_id = value_of(text, "node.id"), cluster_id = value_of(text, "cluster.id");
     if (!slice_is_null(node_id))
-        out->node_id = (int32_t)strtol((const char *)node_id.data, NULL, 10);
+        out->node_id = (int32_t)strtol((const char *)node_id.data, nullptr, 10);
     snprintf(out->cluster_id, sizeof(out->cluster_id), SLICE_FMT, SLICE_ARG(cluster_id));
     free(text);
     return 0;
@@ -175,9 +175,9 @@ bool replicas_disk_is_new(const struct replicas *rs)
  * logged when it was loaded. */
 static char *reload(struct replicas *rs, const struct log_dir *dir, char path[FS_PATH_MAX])
 {
-    char *text = NULL;
+    char *text = nullptr;
     file_path(dir, path);
-    return !dir->failed && read_checked(rs->fs, path, &text) == 0 ? text : NULL;
+    return !dir->failed && read_checked(rs->fs, path, &text) == 0 ? text : nullptr;
 }
 
 bool replicas_are_of(struct replicas *rs, struct slice cluster_id)
@@ -185,7 +185,7 @@ bool replicas_are_of(struct replicas *rs, struct slice cluster_id)
     bool all = true;
     for (int i = 0; i < rs->dirs_count; i++) {
         char path[FS_PATH_MAX], *text = reload(rs, &rs->dirs[i], path);
-        struct slice known = text != NULL ? value_of(text, "cluster.id") : SLICE_NULL;
+        struct slice known = text != nullptr ? value_of(text, "cluster.id") : SLICE_NULL;
         if (!slice_is_null(known) && !slice_equal(known, cluster_id)) {
             LOG_ERROR("a log folder belongs to another cluster",
                       "file=%s cluster.id=" SLICE_FMT " right=" SLICE_FMT, path, SLICE_ARG(known),
@@ -202,12 +202,12 @@ void replicas_note_cluster(struct replicas *rs, struct slice cluster_id)
     for (int i = 0; i < rs->dirs_count; i++) {
         mutex_lock(&rs->dirs[i].meta_lock);
         char path[FS_PATH_MAX], id[UUID_TEXT_SIZE], *text = reload(rs, &rs->dirs[i], path);
-        if (text != NULL && slice_is_null(value_of(text, "cluster.id"))) {
+        if (text != nullptr && slice_is_null(value_of(text, "cluster.id"))) {
             struct slice directory_id = value_of(text, "directory.id");
             uuid_to_text(rng_system_uuid(), id);
             (void)store(rs, &rs->dirs[i], cluster_id,
                         slice_is_null(directory_id) ? slice_from_text(id) : directory_id);
-        } else if (text != NULL && text_checksum_check(text) == TEXT_UNCHECKED) {
+        } else if (text != nullptr && text_checksum_check(text) == TEXT_UNCHECKED) {
             (void)write_checked(rs, &rs->dirs[i], text);
         }
         free(text);

@@ -9,8 +9,9 @@ static enum error_code step_run(struct replica *r, bool writes, replica_step *st
 {
     struct replica_entry *e = ENTRY(r);
     struct partition_effects fx = {0};
-    const struct log *log = e->state == REPLICA_REPLACING || e->lacks_role ? NULL : replica_log(r);
-    if (log == NULL || (writes && atomic_load(&replica_log_dir(e)->full)))
+    const struct log *log =
+        e->state == REPLICA_REPLACING || e->lacks_role ? nullptr : replica_log(r);
+    if (log == nullptr || (writes && atomic_load(&replica_log_dir(e)->full)))
         return ERR_KAFKA_STORAGE_ERROR;
     int64_t start = log_start_offset(log);
     enum error_code err = step(arg, r->partition, &fx);

@@ -14,9 +14,9 @@ bool replica_may_be_cut(struct replica *r, const struct fetched *answer, struct 
     bool known = batch_header_decode(answer->records, &first) == 0;
     mutex_lock(&r->lock);
     const struct log *log = replica_log(r);
-    bool may = log != NULL && ((known && first.base_offset < log_end_offset(log)) ||
-                               partition_is_comparing(r->partition) ||
-                               purges_begin_copy(r->partition, answer, purges));
+    bool may = log != nullptr && ((known && first.base_offset < log_end_offset(log)) ||
+                                  partition_is_comparing(r->partition) ||
+                                  purges_begin_copy(r->partition, answer, purges));
     may = may || loan_hides(ENTRY(r)); /* that is not known now */
     mutex_unlock(&r->lock);
     return may;
@@ -29,7 +29,7 @@ struct slice replica_records_to_cut(struct replica *r, struct slice records)
     size_t size = 0;
     mutex_lock(&r->lock);
     const struct log *log = replica_log(r);
-    int64_t end = log != NULL ? log_end_offset(log) : 0;
+    int64_t end = log != nullptr ? log_end_offset(log) : 0;
     mutex_unlock(&r->lock);
     while (batch_next(&rest, &batch, &h) > 0 && (size == 0 || h.base_offset < end))
         size += batch.size;
@@ -46,12 +46,12 @@ enum error_code replica_follow_purges(struct replica *r, const struct fetched *a
         return ERR_NONE;
     mutex_lock(&r->lock);
     bool lent = loan_begin_cut(ENTRY(r));
-    const struct log *log = ENTRY(r)->state == REPLICA_REPLACING ? NULL : replica_log(r);
-    enum error_code err =
-        log != NULL ? purges_follow(r->partition, answer, purges, &fx) : ERR_REPLICA_NOT_AVAILABLE;
+    const struct log *log = ENTRY(r)->state == REPLICA_REPLACING ? nullptr : replica_log(r);
+    enum error_code err = log != nullptr ? purges_follow(r->partition, answer, purges, &fx)
+                                         : ERR_REPLICA_NOT_AVAILABLE;
     if (fx.cut)
         replica_effects(ENTRY(r), &fx);
-    if (log != NULL && err != ERR_NONE && log_is_failed(log))
+    if (log != nullptr && err != ERR_NONE && log_is_failed(log))
         replica_offline(ENTRY(r), "copy anew");
     if (lent)
         loan_end(ENTRY(r));

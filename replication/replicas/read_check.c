@@ -11,7 +11,7 @@ static bool was_cut(struct replica *r, const struct log_read *read)
 {
     mutex_lock(&r->lock);
     const struct log *log = replica_log(r);
-    bool cut = log != NULL ? log_truncations(log) != read->truncations : loan_hides(ENTRY(r));
+    bool cut = log != nullptr ? log_truncations(log) != read->truncations : loan_hides(ENTRY(r));
     mutex_unlock(&r->lock);
     return cut;
 }

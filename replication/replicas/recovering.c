@@ -22,7 +22,7 @@ void replicas_expect(struct replicas *rs, struct slice topic, struct uuid topic_
 {
     struct replica *found = replicas_find(rs, topic_id, index);
     replica_unref(found);
-    if (found != NULL || shelf_has(rs, topic_id, index) || replicas_any_dir_failed(rs))
+    if (found != nullptr || shelf_has(rs, topic_id, index) || replicas_any_dir_failed(rs))
         return; /* a failed folder may have it: see may_be_elsewhere() */
     struct replica_entry *e =
         replica_entry_new(rs, replicas_choose_dir(rs, topic_id, index), topic, topic_id, index);
@@ -104,15 +104,15 @@ bool replicas_report(struct replicas *rs, struct uuid topic_id, int32_t index,
 {
     *out = (struct log_report){.node_id = rs->options.node_id, .condition = LOG_UNREADABLE};
     struct replica *r = replicas_find(rs, topic_id, index);
-    if (r == NULL)
+    if (r == nullptr)
         return !shelf_has(rs, topic_id, index) || replicas_any_dir_failed(rs);
     struct replica_entry *e = ENTRY(r);
     mutex_lock(&r->lock);
     bool known = !e->lacks_role && !loan_hides(e) && e->shelved != SHELF_GOING;
     bool damaged =
-        known && r->partition == NULL && replica_is_damaged(e) && !replica_log_dir(e)->failed;
+        known && r->partition == nullptr && replica_is_damaged(e) && !replica_log_dir(e)->failed;
     int64_t cleaned_offset = e->checkpointed.cleaned_offset;
-    if (r->partition != NULL)
+    if (r->partition != nullptr)
         report_open(e, out);
     mutex_unlock(&r->lock);
     if (damaged)
@@ -132,7 +132,7 @@ static bool may_start_over(const struct replica_entry *e, const struct partition
         return false;
     if (state->eligible && !MUTANT(MUTANT_ELIGIBLE_BEGINS_ANEW))
         return false;
-    bool mendable = e->base.partition != NULL && e->repair.stage != REPAIR_HOPELESS;
+    bool mendable = e->base.partition != nullptr && e->repair.stage != REPAIR_HOPELESS;
     return replica_is_damaged(e) && !mendable && state->leader >= 0 && state->leader != self;
 }
 
@@ -177,7 +177,7 @@ static enum error_code start_over(struct replica_entry *e, const struct partitio
         return ERR_NONE;
     if (e->state == REPLICA_REPLACING) { /* or the last flush has failed, and closed the log */
         struct partition *p = e->base.partition;
-        e->base.partition = NULL;
+        e->base.partition = nullptr;
         replica_enter(e, REPLICA_DAMAGED);
         partition_free(p);
     }
@@ -199,7 +199,7 @@ static enum error_code start_over(struct replica_entry *e, const struct partitio
  * damage knows that the election meant it. */
 static bool may_salvage(const struct replica_entry *e, const struct partition_state *state)
 {
-    return e->base.partition == NULL && replica_is_damaged(e) && e->told_damaged &&
+    return e->base.partition == nullptr && replica_is_damaged(e) && e->told_damaged &&
            state->leader == e->owner->options.node_id;
 }
 
@@ -284,7 +284,7 @@ enum error_code replica_recover(struct replica_entry *e, const struct partition_
         err = salvage(e, config);
     if (replica_awaits_opening(e))
         err = may_open_again(e, state) ? open_again(e, config) : ERR_KAFKA_STORAGE_ERROR;
-    if (e->base.partition != NULL && state->sure) {
+    if (e->base.partition != nullptr && state->sure) {
         e->doubtful = false;
         log_forget_loss(partition_log(e->base.partition));
     }

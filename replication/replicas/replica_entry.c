@@ -109,11 +109,11 @@ static int give_up_name(struct replica_entry *e) HOLDS(e->base.lock)
 void replica_leave_log(struct replica_entry *e)
 {
     waiters_wake_all(e, ERR_UNKNOWN_TOPIC_OR_PARTITION);
-    if (e->base.partition != NULL) {
+    if (e->base.partition != nullptr) {
         log_begin_life(partition_log(e->base.partition));
         writer_hurry(replica_log_dir(e)->writer);
         e->left = e->base.partition;
-        e->base.partition = NULL;
+        e->base.partition = nullptr;
     }
     replica_enter(e, REPLICA_REMOVED);
 }
@@ -133,7 +133,7 @@ static void entry_free(struct replica_entry *e)
     if (err != 0)
         LOG_WARN("could not remove a log folder", "topic=%s partition=%d error=\"%s\"", e->topic,
                  e->base.index, strerror(-err));
-    if (err == 0 && e->left != NULL && !e->kept_aside)
+    if (err == 0 && e->left != nullptr && !e->kept_aside)
         held_give_up(partition_log(e->left));
     partition_free(e->base.partition);
     partition_free(e->left);
@@ -154,7 +154,7 @@ static void entry_free(struct replica_entry *e)
 
 void replica_unref(struct replica *r)
 {
-    if (r == NULL)
+    if (r == nullptr)
         return;
     struct replica_entry *e = ENTRY(r);
     if (atomic_fetch_sub(&e->refs, 1) == 1)
@@ -203,7 +203,7 @@ bool replica_remove(struct replica_entry *e)
 void replicas_remove(struct replicas *rs, struct uuid topic_id, int32_t index)
 {
     struct replica *r = replicas_find(rs, topic_id, index);
-    if (r != NULL)
+    if (r != nullptr)
         (void)replica_remove(ENTRY(r));
     replica_unref(r);
 }

@@ -31,8 +31,9 @@ bool replica_is_damaged(const struct replica_entry *e)
 bool replica_invariant(const struct replica_entry *e)
 {
     if (state_is_removed(e->state))
-        return e->base.partition == NULL;
-    if (e->base.partition == NULL && e->loan.hidden == NULL) /* a flush would use the closed log */
+        return e->base.partition == nullptr;
+    if (e->base.partition == nullptr &&
+        e->loan.hidden == nullptr) /* a flush would use the closed log */
         return !state_is_open(e->state) && (e->flush == FLUSH_IDLE || e->flush == FLUSH_PAUSED);
     return state_is_open(e->state) && e->unsynced.count == 0 &&
            (e->state != REPLICA_REPLACING || e->repair.stage == REPAIR_HOPELESS);

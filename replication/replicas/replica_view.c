@@ -7,7 +7,7 @@
 struct replica_view replica_view_locked(struct replica *r)
 {
     struct partition *p = r->partition;
-    if (p == NULL)
+    if (p == nullptr)
         return (struct replica_view){0};
     struct log *log = partition_log(p);
     return (struct replica_view){

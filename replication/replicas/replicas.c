@@ -30,7 +30,7 @@
 
 void replica_changed(struct replica_entry *e)
 {
-    if (e->base.partition != NULL) {
+    if (e->base.partition != nullptr) {
         CHECK(partition_invariant(e->base.partition));
         watches_check(e);
     }
@@ -55,7 +55,7 @@ void replica_effects(struct replica_entry *e, const struct partition_effects *fx
         flush_queue(e);
     else if (fx->appended && e->write_caching)
         write_back_appended(e);
-    if (fx->propose && up->propose_isr != NULL)
+    if (fx->propose && up->propose_isr != nullptr)
         up->propose_isr(up->arg, &fx->proposal);
 }
 
@@ -90,11 +90,11 @@ void replica_offline(struct replica_entry *e, const char *reason)
     if (returns && log_met_full_disk(log))
         reserve_give(rs, e->log_dir);
     /* The fetcher may wait for a flush that will not come. */
-    if (partition_role(p) == PARTITION_FOLLOWER && up->follower_flushed != NULL)
+    if (partition_role(p) == PARTITION_FOLLOWER && up->follower_flushed != nullptr)
         up->follower_flushed(up->arg, partition_leader(p), e->base.topic_id, e->base.index);
     waiters_cut(e, 0); /* an append that waits only later must not count on another log */
     replica_close_log(e, returns ? REPLICA_CLOSED : REPLICA_FAILED);
-    if (up->replica_failed != NULL)
+    if (up->replica_failed != nullptr)
         up->replica_failed(up->arg, e->base.topic_id, e->base.index, false);
 }
 
@@ -187,7 +187,7 @@ enum error_code replicas_open(const struct replicas_options *options, const stru
                               struct replicas **replicas)
 {
     struct replicas *rs = mem_zalloc(sizeof(*rs));
-    *replicas = NULL;
+    *replicas = nullptr;
     rs->options = *options;
     rs->file_table = *fs;
     rs->fs = &rs->file_table;
@@ -208,7 +208,7 @@ enum error_code replicas_open(const struct replicas_options *options, const stru
     }
     rs->options.open_files_max = open_files_max(rs);
     rs->file_table.files = file_cache_new(&rs->file_table, rs->options.open_files_max);
-    if (fs->arg == NULL) /* these are the operating system's files */
+    if (fs->arg == nullptr) /* these are the operating system's files */
         rs->file_table.arg = rs->file_table.files;
     FOR_EACH (dir, rs->dirs, rs->dirs_count) {
         disk_init(&dir->disk, rs->fs, dir->path);
@@ -246,14 +246,14 @@ bool replicas_load(struct replicas *rs)
 {
     bool all = loading_run(rs->loading);
     loading_free(rs->loading);
-    rs->loading = NULL;
+    rs->loading = nullptr;
     if (!all)
         return false;
     FOR_EACH (dir, rs->dirs, rs->dirs_count)
         reserve_open(dir);
     FOR_EACH (dir, rs->dirs, rs->dirs_count) { /* later, there may be no room for a first thread */
-        work_queue_add(dir->flushers, nothing, NULL);
-        work_queue_add(dir->write_backs, nothing, NULL);
+        work_queue_add(dir->flushers, nothing, nullptr);
+        work_queue_add(dir->write_backs, nothing, nullptr);
         atomic_store(&dir->disk.pieces.on, true);
     }
     rest_init(&rs->rest);
@@ -291,21 +291,21 @@ struct replica *replicas_find(struct replicas *rs, struct uuid topic_id, int32_t
     struct mutex *lock = stripes_get(&rs->finders, topic_id.bytes[15] + (uint32_t)index);
     mutex_lock(lock);
     struct replica_entry *e = map_find(&rs->table, MAP_KEY(key));
-    bool cold = e != NULL && rs->table.count > REPLICAS_CACHED;
+    bool cold = e != nullptr && rs->table.count > REPLICAS_CACHED;
     if (cold)
         prefetch_place(prefetch_pack(&e->places, sizeof(e->places)));
-    if (e != NULL)
+    if (e != nullptr)
         atomic_fetch_add(&e->refs, 1);
     mutex_unlock(lock);
     if (cold)
         replica_prefetch(e);
-    return e ? &e->base : NULL;
+    return e ? &e->base : nullptr;
 }
 
 bool replicas_works(struct replicas *rs, struct uuid topic_id, int32_t index)
 {
     struct replica *r = replicas_find(rs, topic_id, index);
-    if (r == NULL)
+    if (r == nullptr)
         return false;
     mutex_lock(&r->lock);
     bool works = state_is_open(ENTRY(r)->state);
@@ -443,7 +443,7 @@ void replicas_add(struct replicas *rs, struct replica_entry *e)
     mutex_lock(&rs->lock);
     replica_log_dir(e)->replicas_count++;
     stripes_lock_all(&rs->finders);
-    CHECK(map_put(&rs->table, MAP_KEY(key), e) == NULL);
+    CHECK(map_put(&rs->table, MAP_KEY(key), e) == nullptr);
     stripes_unlock_all(&rs->finders);
     if (rs->table.count == 1 && atomic_load(&rs->loaded))
         rest_cut(&rs->rest);
@@ -455,7 +455,7 @@ static enum error_code entry_create(struct replicas *rs, struct slice topic, str
                                     struct replica_entry **out)
 {
     int dir = replicas_choose_dir(rs, topic_id, index);
-    *out = NULL;
+    *out = nullptr;
     if (dir < 0)
         return ERR_KAFKA_STORAGE_ERROR;
     struct replica_entry *e = replica_entry_new(rs, dir, topic, topic_id, index);
@@ -505,7 +505,7 @@ static struct replica_entry *entry_return(struct replicas *rs, struct slice topi
     if (state->undeleted.was_deleted && is_counted(rs, state))
         replicas_expect(rs, topic, topic_id, index, false);
     struct replica *found = replicas_find(rs, topic_id, index);
-    return found != NULL ? ENTRY(found) : NULL;
+    return found != nullptr ? ENTRY(found) : nullptr;
 }
 
 enum error_code replicas_apply(struct replicas *rs, struct slice topic, struct uuid topic_id,
@@ -515,21 +515,21 @@ enum error_code replicas_apply(struct replicas *rs, struct slice topic, struct u
     if (!shelf_await(rs, topic, topic_id, index))
         return ERR_REPLICA_NOT_AVAILABLE;
     struct replica *found = replicas_find(rs, topic_id, index);
-    struct replica_entry *e = found ? ENTRY(found) : NULL;
+    struct replica_entry *e = found ? ENTRY(found) : nullptr;
     enum error_code err = ERR_NONE;
     /* The replica returns before its old folder could be renamed. */
-    if (e != NULL && is_removed(e)) {
+    if (e != nullptr && is_removed(e)) {
         bool gone = replica_remove(e);
         replica_unref(found);
         if (!gone)
             return ERR_REPLICA_NOT_AVAILABLE;
-        e = NULL;
+        e = nullptr;
     }
-    if (e == NULL)
+    if (e == nullptr)
         e = entry_return(rs, topic, topic_id, index, state);
-    if (e == NULL && may_be_elsewhere(rs, state))
+    if (e == nullptr && may_be_elsewhere(rs, state))
         err = ERR_KAFKA_STORAGE_ERROR;
-    else if (e == NULL)
+    else if (e == nullptr)
         err = entry_create(rs, topic, topic_id, index, config, &e);
     if (err != ERR_NONE)
         return err;
@@ -547,10 +547,10 @@ void replicas_proposal_failed(struct replicas *rs, const struct isr_proposal *pr
                               enum error_code err)
 {
     struct replica *r = replicas_find(rs, proposal->topic_id, proposal->partition);
-    if (r == NULL)
+    if (r == nullptr)
         return;
     mutex_lock(&r->lock);
-    if (r->partition != NULL)
+    if (r->partition != nullptr)
         partition_proposal_failed(r->partition, proposal, err, clock_monotonic_ms());
     mutex_unlock(&r->lock);
     replica_unref(r);
@@ -576,9 +576,9 @@ enum error_code replica_append_checked(struct replica *r, uint8_t *batch, size_t
     enum error_code err = none_here(r);
     if (ENTRY(r)->state == REPLICA_REPLACING || ENTRY(r)->lacks_role || loan_hides(ENTRY(r)))
         err = ERR_NOT_LEADER_OR_FOLLOWER;
-    else if (r->partition != NULL && (!disk_is_full(r) || is_known(r, header)))
-        err = check != NULL ? check(arg, r->partition) : ERR_NONE;
-    if (err == ERR_NONE && r->partition != NULL) {
+    else if (r->partition != nullptr && (!disk_is_full(r) || is_known(r, header)))
+        err = check != nullptr ? check(arg, r->partition) : ERR_NONE;
+    if (err == ERR_NONE && r->partition != nullptr) {
         if (acks != -1) /* it is acknowledged before its flush, and has to outlive the process */
             log_hold_appends(partition_log(r->partition), false);
         err = partition_append(r->partition, batch, size, header, acks, clock_wall_ms(), out, &fx);
@@ -597,7 +597,7 @@ enum error_code replica_follower_fetched(struct replicas *rs, struct replica *r,
     struct partition_effects fx = {0};
     mutex_lock(&r->lock);
     enum error_code err = none_here(r);
-    if (r->partition != NULL) {
+    if (r->partition != nullptr) {
         /* This may be a late request of an earlier session. The present one then corrects it. */
         watches_fire_follower(ENTRY(r), fetch->replica);
         err = partition_follower_fetched(r->partition, fetch, clock_monotonic_ms(), &fx);
@@ -625,7 +625,7 @@ enum error_code replica_delete_records(struct replicas *rs, struct replica *r, i
     *log_start = -1;
     mutex_lock(&r->lock);
     enum error_code err = none_here(r);
-    if (r->partition != NULL) {
+    if (r->partition != nullptr) {
         err = partition_delete_records(r->partition, offset, log_start);
         replica_changed(ENTRY(r));
         if (err == ERR_NONE)
@@ -646,7 +646,7 @@ enum error_code replica_fetched(struct replicas *rs, struct replica *r,
     mutex_lock(&r->lock);
     bool lent = loan_begin_cut(ENTRY(r));
     enum error_code err = none_here(r);
-    if (r->partition != NULL && ENTRY(r)->state != REPLICA_REPLACING &&
+    if (r->partition != nullptr && ENTRY(r)->state != REPLICA_REPLACING &&
         (answer->records.size == 0 || !disk_is_full(r))) {
         err = partition_fetched(r->partition, answer, clock_wall_ms(), &fx);
         if (fx.appended)
@@ -680,7 +680,7 @@ static void close_loaded(struct replicas *rs)
     atomic_store(&rs->stopping, true);
     replicas_end_pacing(rs);
     rest_end(&rs->rest);
-    pthread_join(rs->background, NULL);
+    pthread_join(rs->background, nullptr);
     mover_stop(rs->mover);
     cleaner_stop(rs->cleaner);
     scrubber_stop(rs->scrubber);
@@ -707,7 +707,7 @@ static void close_loaded(struct replicas *rs)
 
 void replicas_close(struct replicas *rs)
 {
-    if (rs == NULL)
+    if (rs == nullptr)
         return;
     waiting_allow_begin(); /* the network threads have ended */
     if (atomic_load(&rs->loaded))

@@ -19,9 +19,9 @@ static enum error_code take(struct replica_entry *e, const struct partition_stat
 {
     struct partition_effects fx = {0};
     /* Its log folder may just have returned. Then the log is opened by the next call. */
-    bool stays_closed = e->base.partition == NULL && e->loan.kind != LOAN_ALONE;
+    bool stays_closed = e->base.partition == nullptr && e->loan.kind != LOAN_ALONE;
     enum error_code err = stays_closed ? ERR_NONE : replica_recover(e, state, config);
-    if (e->base.partition == NULL) {
+    if (e->base.partition == nullptr) {
         err = err == ERR_REPLICA_NOT_AVAILABLE ? err : ERR_KAFKA_STORAGE_ERROR;
     } else {
         partition_configure(e->base.partition, config);
@@ -75,7 +75,7 @@ static void role_start(struct replica_entry *e, const struct partition_state *st
 static bool may_wait(const struct replica_entry *e, const struct partition_state *state)
 {
     return replica_may_recover(e, state) ||
-           (e->base.partition != NULL && partition_apply_may_wait(e->base.partition, state));
+           (e->base.partition != nullptr && partition_apply_may_wait(e->base.partition, state));
 }
 
 enum error_code replica_take_role(struct replica_entry *e, const struct partition_state *state,
@@ -100,6 +100,6 @@ enum error_code replica_take_role(struct replica_entry *e, const struct partitio
 void replicas_roles_due(const struct replicas *rs)
 {
     const struct replicas_callbacks *up = &rs->options.callbacks;
-    if (up->roles_due != NULL)
+    if (up->roles_due != nullptr)
         up->roles_due(up->arg);
 }

@@ -41,7 +41,7 @@ static void serve_urgent(struct scrubber *s);
 static bool must_stop(const struct scrubber *s, struct replica *r)
 {
     bool removed = false;
-    if (r != NULL) {
+    if (r != nullptr) {
         mutex_lock(&r->lock);
         removed = state_is_removed(ENTRY(r)->state);
         mutex_unlock(&r->lock);
@@ -59,7 +59,7 @@ static void pause_us(struct scrubber *s, struct replica *r, int64_t us)
         if (left_us <= 0)
             return;
         struct timespec pause = {.tv_nsec = left_us * 1000};
-        nanosleep(&pause, NULL);
+        nanosleep(&pause, nullptr);
     }
 }
 
@@ -82,13 +82,13 @@ static bool is_due(const struct scrubber *s, const struct log *log, struct segme
 static struct segment *next_segment(const struct scrubber *s, struct replica *r, bool urgent,
                                     int64_t from) HOLDS(r->lock)
 {
-    const struct log *log = replica_is_damaged(ENTRY(r)) ? NULL : replica_log(r);
-    struct segment *seg = log != NULL ? log_segment_at(log, from) : NULL;
-    for (; seg != NULL; seg = log_segment_after(log, seg)) {
+    const struct log *log = replica_is_damaged(ENTRY(r)) ? nullptr : replica_log(r);
+    struct segment *seg = log != nullptr ? log_segment_at(log, from) : nullptr;
+    for (; seg != nullptr; seg = log_segment_after(log, seg)) {
         if (seg->base_offset >= from && (urgent ? seg->suspect : is_due(s, log, seg)))
             return seg;
     }
-    return NULL;
+    return nullptr;
 }
 
 struct visit {
@@ -106,7 +106,7 @@ static bool visit_begin(const struct scrubber *s, struct visit *v, int64_t from)
 {
     mutex_lock(&v->r->lock);
     struct segment *seg = v->seg = next_segment(s, v->r, v->urgent, from);
-    bool pinned = seg != NULL && segment_pin(seg) == 0;
+    bool pinned = seg != nullptr && segment_pin(seg) == 0;
     if (pinned) {
         const struct log *log = replica_log(v->r);
         seg->scrubbed_ms = clock_monotonic_ms();
@@ -145,7 +145,7 @@ static int read_segment(struct scrubber *s, struct visit *v)
 
 static void rebuild_indexes(struct visit *v)
 {
-    struct segment *made = NULL;
+    struct segment *made = nullptr;
     mutex_lock(&v->r->lock);
     bool closed = replica_close_segment(v->r, v->seg, &v->reading);
     int64_t size = v->seg->size;
@@ -221,9 +221,9 @@ static bool is_urgent(const struct scrubber *s, struct replica *r)
     mutex_lock(&r->lock);
     struct log *log = replica_log(r);
     bool urgent =
-        log != NULL && (replica_is_damaged(ENTRY(r)) || next_segment(s, r, true, 0) != NULL);
+        log != nullptr && (replica_is_damaged(ENTRY(r)) || next_segment(s, r, true, 0) != nullptr);
     urgent = urgent || loan_hides(ENTRY(r)); /* that is not known now */
-    if (log != NULL && !urgent)
+    if (log != nullptr && !urgent)
         log_end_doubt(log);
     mutex_unlock(&r->lock);
     return urgent;
@@ -247,7 +247,7 @@ static void serve_urgent(struct scrubber *s)
     size_t kept = 0;
     FOR_EACH (key, s->urgent.keys.items, (ptrdiff_t)s->urgent.keys.count) {
         struct replica *r = replicas_find(s->replicas, key->topic_id, key->index);
-        if (r == NULL)
+        if (r == nullptr)
             continue;
         scrub_replica(s, r, true);
         replica_heal(r);
@@ -270,7 +270,7 @@ static void consider(void *arg, struct replica *r)
     struct due *due = arg;
     due->replicas++;
     mutex_lock(&r->lock);
-    bool is = next_segment(due->scrubber, r, false, 0) != NULL;
+    bool is = next_segment(due->scrubber, r, false, 0) != nullptr;
     mutex_unlock(&r->lock);
     if (is)
         vec_push(&due->found.keys, replica_key(r->topic_id, r->index));
@@ -285,7 +285,7 @@ static int scrub_all(struct scrubber *s)
     replicas_each(s->replicas, consider, &due);
     FOR_EACH (key, due.found.keys.items, (ptrdiff_t)due.found.keys.count) {
         struct replica *r = replicas_find(s->replicas, key->topic_id, key->index);
-        if (r != NULL)
+        if (r != nullptr)
             scrub_replica(s, r, false);
         replica_unref(r);
     }
@@ -316,7 +316,7 @@ static void scrubber_run(void *arg)
 struct scrubber *scrubber_start(struct replicas *rs, const struct scrubber_options *options)
 {
     if (options->interval_ms <= 0)
-        return NULL;
+        return nullptr;
     struct scrubber *s = mem_zalloc(sizeof(*s));
     s->replicas = rs;
     s->options = *options;
@@ -327,11 +327,11 @@ struct scrubber *scrubber_start(struct replicas *rs, const struct scrubber_optio
 
 void scrubber_stop(struct scrubber *s)
 {
-    if (s == NULL)
+    if (s == nullptr)
         return;
     atomic_store(&s->stopping, true);
     rest_end(&s->rest);
-    pthread_join(s->thread, NULL);
+    pthread_join(s->thread, nullptr);
     rest_deinit(&s->rest);
     free(s);
 }

@@ -61,7 +61,7 @@ void shelf_stop(struct shelf *s)
 
 static void shelved_free(struct shelved *it)
 {
-    if (it != NULL)
+    if (it != nullptr)
         free(it->path);
     free(it);
 }
@@ -89,7 +89,7 @@ static int locate(struct shelf *s, struct replica_key key, char path[FS_PATH_MAX
 {
     mutex_lock(&s->lock);
     const struct shelved *it = map_find(&s->replicas, MAP_KEY(key));
-    int dir = it != NULL ? it->dir : -1;
+    int dir = it != nullptr ? it->dir : -1;
     snprintf(path, FS_PATH_MAX, "%s", dir >= 0 ? it->path : "");
     mutex_unlock(&s->lock);
     return dir;
@@ -122,7 +122,7 @@ static bool retire(struct replicas *rs, const struct shelved *it, const char *en
 static void discard(struct replicas *rs, struct shelved *it)
 {
     char name[FS_PATH_MAX];
-    if (it->path != NULL && retire(rs, it, "-delete", name))
+    if (it->path != nullptr && retire(rs, it, "-delete", name))
         remover_add(rs, mem_strdup(name));
     shelved_free(it);
 }
@@ -223,7 +223,7 @@ static void enter(struct replicas *rs, struct shelved value)
     mutex_lock(&rs->shelf->lock);
     struct shelved *other = map_put(&rs->shelf->replicas, MAP_KEY(it->key), it);
     mutex_unlock(&rs->shelf->lock);
-    if (other != NULL)
+    if (other != nullptr)
         set_aside(rs, other, "this node has another folder of the deleted replica");
 }
 
@@ -231,14 +231,14 @@ void shelf_found(struct replicas *rs, int dir, const char *name)
 {
     const size_t id_size = UUID_TEXT_SIZE - 1;
     const char *dot = strrchr(name, '.');
-    const char *dash = dot != NULL ? memrchr(name, '-', (size_t)(dot - name)) : NULL;
+    const char *dash = dot != nullptr ? memrchr(name, '-', (size_t)(dot - name)) : nullptr;
     char path[FS_PATH_MAX];
     struct uuid id;
-    if (dash == NULL || strlen(dot + 1) != id_size + strlen(SHELF_FOLDER) ||
+    if (dash == nullptr || strlen(dot + 1) != id_size + strlen(SHELF_FOLDER) ||
         uuid_from_text(slice_of(dot + 1, id_size), &id) != 0)
         return;
     snprintf(path, sizeof(path), "%s/%s", rs->dirs[dir].path, name);
-    enter(rs, (struct shelved){.key = replica_key(id, (int32_t)strtol(dash + 1, NULL, 10)),
+    enter(rs, (struct shelved){.key = replica_key(id, (int32_t)strtol(dash + 1, nullptr, 10)),
                                .dir = dir,
                                .path = mem_strdup(path)});
 }
@@ -286,7 +286,7 @@ static int folder_put(struct replica_entry *e, bool damaged, char kept[FS_PATH_M
     char path[FS_PATH_MAX];
     replica_folder(e, path);
     partition_folder_name(path, e->base.topic_id, SHELF_FOLDER, kept);
-    int err = e->left != NULL ? settle(e->left, e->owner->options.node_id, damaged) : -EIO;
+    int err = e->left != nullptr ? settle(e->left, e->owner->options.node_id, damaged) : -EIO;
     if (err != 0) {
         LOG_WARN("a replica of a deleted topic may not be whole", "dir=%s error=\"%s\"", path,
                  strerror(-err));
@@ -294,7 +294,7 @@ static int folder_put(struct replica_entry *e, bool damaged, char kept[FS_PATH_M
     }
     if (err == 0)
         err = dir->fs->rename(dir->fs->arg, path, kept);
-    if (err == 0 && e->left != NULL && log_size_bytes(partition_log(e->left)) == 0) {
+    if (err == 0 && e->left != nullptr && log_size_bytes(partition_log(e->left)) == 0) {
         struct unsynced *u = mem_alloc(sizeof(*u));
         *u = (struct unsynced){dir, mem_strdup(kept)};
         work_queue_add(dir->remover, sync_run, u);
@@ -310,9 +310,9 @@ static void arrive(struct replica_entry *e, const char *path)
     char name[FS_PATH_MAX];
     mutex_lock(&s->lock);
     struct shelved *it = map_find(&s->replicas, MAP_KEY(key));
-    bool goes = path == NULL || it->purged;
+    bool goes = path == nullptr || it->purged;
     it->dir = e->log_dir;
-    it->path = path != NULL ? mem_strdup(path) : NULL;
+    it->path = path != nullptr ? mem_strdup(path) : nullptr;
     if (goes)
         (void)map_remove(&s->replicas, MAP_KEY(key));
     (void)map_remove(&s->names, name_of(e->base.topic, e->base.index, name));
@@ -341,7 +341,7 @@ static void put(struct replica_entry *e)
     e->kept_aside = err != 0 && !fs_is_full(err);
     mutex_unlock(&e->base.lock);
     (void)replica_remove(e);
-    arrive(e, err == 0 ? kept : NULL);
+    arrive(e, err == 0 ? kept : nullptr);
 }
 
 /* What a stop has no time for, the next start does. */
@@ -357,7 +357,7 @@ void shelf_put(struct replicas *rs, struct uuid topic_id, int32_t index)
 {
     char name[FS_PATH_MAX];
     struct replica *r = replicas_find(rs, topic_id, index);
-    if (r == NULL)
+    if (r == nullptr)
         return;
     struct replica_entry *e = ENTRY(r);
     mutex_lock(&r->lock);
@@ -385,7 +385,7 @@ void shelf_put(struct replicas *rs, struct uuid topic_id, int32_t index)
 static bool is_on_its_way(struct shelf *s, struct replica_key key, struct slice name) HOLDS(s->lock)
 {
     const struct shelved *it = map_find(&s->replicas, MAP_KEY(key));
-    return (it != NULL && it->dir < 0) || map_find(&s->names, name) != NULL;
+    return (it != nullptr && it->dir < 0) || map_find(&s->names, name) != nullptr;
 }
 
 /* A hung disk costs one wait, however many replicas it has. */

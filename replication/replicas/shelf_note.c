@@ -49,7 +49,7 @@ static int parse(char *text, struct shelf_note *note)
         &version,           &clean,        &note->bytes,      &c->first_offset, &c->recovery_point,
         &c->high_watermark, &c->log_start, &c->cleaned_offset};
     char *at = strchr(text, '\n');
-    if (at == NULL || text_checksum_check(text) != TEXT_INTACT)
+    if (at == nullptr || text_checksum_check(text) != TEXT_INTACT)
         return -EBADMSG;
     FOR_EACH (number, numbers, ARRAY_COUNT(numbers))
         **number = strtoll(at, &at, 10);
@@ -60,7 +60,7 @@ static int parse(char *text, struct shelf_note *note)
 
 int shelf_note_read(const struct fs *fs, const char *folder, struct shelf_note *note)
 {
-    char path[FS_PATH_MAX], *text = NULL;
+    char path[FS_PATH_MAX], *text = nullptr;
     *note = (struct shelf_note){0};
     snprintf(path, sizeof(path), "%s/" FILE_NAME, folder);
     int err = fs_read_text(fs, path, &text, BYTES_MAX);

@@ -51,7 +51,7 @@ static enum folder_fate fate_on_shelf(void *arg, struct uuid topic_id, int32_t i
 
 static bool was_deleted(void *arg, struct uuid topic_id)
 {
-    return map_find(&((struct sorting *)arg)->deleted, MAP_KEY(topic_id)) != NULL;
+    return map_find(&((struct sorting *)arg)->deleted, MAP_KEY(topic_id)) != nullptr;
 }
 
 void strays_sort_out(struct replicas *rs,
@@ -107,7 +107,7 @@ static bool topic_of(const struct fs *fs, const char *path, struct uuid *id)
     const char *dot = strrchr(path, '.');
     const size_t size = UUID_TEXT_SIZE - 1;
     return partition_metadata_read(fs, path, id, &made_ms) == 0 ||
-           (dot != NULL && strlen(dot + 1) > size &&
+           (dot != nullptr && strlen(dot + 1) > size &&
             uuid_from_text(slice_of(dot + 1, size), id) == 0);
 }
 

@@ -25,7 +25,7 @@ void traffics_deinit(struct traffics *all)
 static struct traffic *traffic_new(struct uuid topic_id)
 {
     struct traffic *t = aligned_alloc(_Alignof(struct traffic), sizeof(*t));
-    CHECK(t != NULL);
+    CHECK(t != nullptr);
     memset(t, 0, sizeof(*t));
     t->topic_id = topic_id;
     return t;
@@ -35,7 +35,7 @@ struct traffic *traffic_ref(struct traffics *all, struct uuid topic_id)
 {
     mutex_lock(&all->lock);
     struct traffic *t = map_find(&all->topics, MAP_KEY(topic_id));
-    if (t == NULL) {
+    if (t == nullptr) {
         t = traffic_new(topic_id);
         map_put(&all->topics, MAP_KEY(topic_id), t);
     }
@@ -74,10 +74,10 @@ bool traffic_read(struct traffics *all, struct uuid topic_id, uint64_t sums[TRAF
     memset(sums, 0, sizeof(*sums) * TRAFFIC_KINDS);
     mutex_lock(&all->lock);
     const struct traffic *t = map_find(&all->topics, MAP_KEY(topic_id));
-    if (t != NULL)
+    if (t != nullptr)
         traffic_sum(t, sums);
     mutex_unlock(&all->lock);
-    return t != NULL;
+    return t != nullptr;
 }
 
 void traffics_read(struct traffics *all, uint64_t sums[TRAFFIC_KINDS])

@@ -22,7 +22,7 @@ static bool ready(const struct replica_entry *e, const struct waiter *w, enum er
         return true;
     }
     bool appended = w->kind == WAIT_HIGH_WATERMARK;
-    if (p == NULL || e->state == REPLICA_FAILING) {
+    if (p == nullptr || e->state == REPLICA_FAILING) {
         *err = appended ? after_append(ERR_KAFKA_STORAGE_ERROR) : ERR_KAFKA_STORAGE_ERROR;
         return true;
     }
@@ -81,14 +81,14 @@ bool waiter_park(struct replica *r, struct waiter *w, enum error_code *err)
 void waiter_remove(struct waiter *w)
 {
     struct replica *r = w->replica;
-    if (w->watcher != NULL)
+    if (w->watcher != nullptr)
         watcher_unpark(w);
-    if (r == NULL)
+    if (r == nullptr)
         return;
     mutex_lock(&r->lock);
     list_remove(&w->link);
     mutex_unlock(&r->lock);
-    w->replica = NULL;
+    w->replica = nullptr;
     replica_unref(r);
 }
 

@@ -51,7 +51,7 @@ struct watcher *watcher_ref(struct watcher *w)
 
 void watcher_unref(struct watcher *w)
 {
-    if (w == NULL || atomic_fetch_sub(&w->refs, 1) > 1)
+    if (w == nullptr || atomic_fetch_sub(&w->refs, 1) > 1)
         return;
     mutex_deinit(&w->lock);
     free(w);
@@ -83,10 +83,10 @@ void watcher_heard(struct watcher *w, int64_t now_ms)
 
 void *watcher_take(struct watcher *w)
 {
-    void *owner = NULL;
+    void *owner = nullptr;
     struct list *link;
     mutex_lock(&w->lock);
-    while (owner == NULL && (link = list_pop_front(&w->fired)) != NULL)
+    while (owner == nullptr && (link = list_pop_front(&w->fired)) != nullptr)
         owner = CONTAINER_OF(link, struct watch, fired_link)->owner;
     mutex_unlock(&w->lock);
     return owner;
@@ -97,7 +97,7 @@ bool watcher_park(struct waiter *waiter)
     struct watcher *w = waiter->watcher;
     mutex_lock(&w->lock);
     bool parks = list_is_empty(&w->fired) && !w->closed;
-    waiter->watcher = parks ? watcher_ref(w) : NULL;
+    waiter->watcher = parks ? watcher_ref(w) : nullptr;
     if (parks)
         list_push_back(&w->waiters, &waiter->link);
     mutex_unlock(&w->lock);
@@ -110,7 +110,7 @@ void watcher_unpark(struct waiter *waiter)
     mutex_lock(&w->lock);
     list_remove(&waiter->link);
     mutex_unlock(&w->lock);
-    waiter->watcher = NULL;
+    waiter->watcher = nullptr;
     watcher_unref(w);
 }
 
@@ -129,7 +129,7 @@ static void watch_free(struct watch *watch)
 
 void watch_end(struct watch *watch)
 {
-    if (watch == NULL)
+    if (watch == nullptr)
         return;
     struct watcher *w = watch->watcher;
     mutex_lock(&w->lock);
@@ -150,7 +150,7 @@ static void fire(struct replica_entry *e, struct watch *watch)
     list_remove(&watch->link);
     mutex_lock(&w->lock);
     bool last = watch->ended;
-    if (watch->follower >= 0 && e->base.partition != NULL)
+    if (watch->follower >= 0 && e->base.partition != nullptr)
         partition_follower_stayed(e->base.partition, watch->follower, watch->offset,
                                   last ? watch->heard_ms : w->heard_ms);
     watch->fired = true;
@@ -211,9 +211,9 @@ struct watch *replica_watch(struct replica *r, struct watcher *w,
 {
     struct replica_entry *e = ENTRY(r);
     struct list *watches = reader->fetch.replica >= 0 ? &e->follower_watches : &e->consumer_watches;
-    struct watch *watch = NULL;
+    struct watch *watch = nullptr;
     mutex_lock(&r->lock);
-    if (r->partition != NULL && e->state != REPLICA_FAILING &&
+    if (r->partition != nullptr && e->state != REPLICA_FAILING &&
         partition_is_idle_for(r->partition, reader)) {
         watches_check(e);
         prune(e, watches);

@@ -33,7 +33,7 @@ static struct unwritten unwritten_of(const struct replica_entry *e)
     for (size_t i = 0; i < rest.count; i++) {
         struct segment *seg = rest.items[i];
         int64_t position = MAX(seg->flushed_size, seg->written_size);
-        if (u.first == NULL && position < seg->size)
+        if (u.first == nullptr && position < seg->size)
             u = (struct unwritten){seg, position, 0};
         u.bytes += MAX(seg->size - position, (int64_t)0);
     }
@@ -54,7 +54,7 @@ static bool catches_up(const struct replica_entry *e)
 
 static bool may_write(const struct replica_entry *e)
 {
-    return e->base.partition != NULL && e->state == REPLICA_ONLINE &&
+    return e->base.partition != nullptr && e->state == REPLICA_ONLINE &&
            atomic_load(&replica_log_dir(e)->disk.pieces.on);
 }
 
@@ -83,7 +83,7 @@ static void flush_now(struct replica_entry *e)
     e->write_back.queued = e->write_back.owes_flush = false;
     if (!owed)
         return;
-    for (struct unwritten u; (u = unwritten_of(e)).first != NULL && u.bytes <= SMALL_BYTES;)
+    for (struct unwritten u; (u = unwritten_of(e)).first != nullptr && u.bytes <= SMALL_BYTES;)
         u.first->written_size = u.first->size; /* that is left to the flush */
     flush_queue(e);
 }
@@ -170,7 +170,7 @@ void write_back_fetched(struct replica_entry *e, int64_t leader_watermark)
 
 bool write_back_defers(struct replica_entry *e)
 {
-    if (e->base.partition == NULL || !catches_up(e) || !may_write(e))
+    if (e->base.partition == nullptr || !catches_up(e) || !may_write(e))
         return false;
     /* What is being written out counts as written, and a flush would give it to the disk at
      * once. */

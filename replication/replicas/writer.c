@@ -95,7 +95,7 @@ static bool pays(const struct writer *w, const struct log *log)
 void writer_offer(struct writer *w, struct log *log, struct log_flush *flush)
 {
     /* More may have been appended since it was queued. */
-    if (w->journal == NULL || !pays(w, log))
+    if (w->journal == nullptr || !pays(w, log))
         return;
     if (!log_has_mark(log))
         log_join_journal(log, journal_new_mark(w->journal));
@@ -133,7 +133,7 @@ static void commit(struct writer *w)
 static void add(struct writer *w, struct replica_entry *e)
 {
     struct taken t = {.entry = e};
-    if (flush_begin(e, &t.flush, false) == NULL) {
+    if (flush_begin(e, &t.flush, false) == nullptr) {
         replica_unref(&e->base);
         return;
     }
@@ -144,7 +144,7 @@ static void add(struct writer *w, struct replica_entry *e)
         flush_pass_on(e, &t.flush);
         replica_unref(&e->base);
     }
-    if (w->journal != NULL && journal_commit_is_due(w->journal))
+    if (w->journal != nullptr && journal_commit_is_due(w->journal))
         commit(w);
 }
 
@@ -154,7 +154,7 @@ static void check_replica(void *arg, struct replica_entry *e)
 {
     (void)arg;
     loan_await_shown(e);
-    if (e->base.partition != NULL) {
+    if (e->base.partition != nullptr) {
         log_check_journaled(partition_log(e->base.partition));
         if (log_is_failed(partition_log(e->base.partition)))
             replica_offline(e, "flush");
@@ -172,7 +172,7 @@ static void drain_end(struct writer *w)
         w->retry_ms = clock_monotonic_ms() + RETRY_MS;
         writer_hurry(w);
     } else if (err != 0) {
-        replicas_each_in(w->dir, check_replica, NULL);
+        replicas_each_in(w->dir, check_replica, nullptr);
     }
 }
 
@@ -224,7 +224,7 @@ static int64_t erasing_keep(struct writer *w)
 static void write_held(void *arg, struct replica_entry *e)
 {
     (void)arg;
-    if (e->base.partition != NULL)
+    if (e->base.partition != nullptr)
         (void)flush_write_held(e); /* the drain meets an error that stays */
 }
 
@@ -246,7 +246,7 @@ static int64_t pace_keep(struct writer *w)
         w->paced_syncs = syncs;
         atomic_store(&w->counts.of[JOURNAL_HOLDING], w->holds);
         if (held && !w->holds)
-            replicas_each_in(w->dir, write_held, NULL);
+            replicas_each_in(w->dir, write_held, nullptr);
     }
     return w->holds || w->gathers ? w->paced_ms + RING_PACE_MS - now_ms : IDLE_MS;
 }
@@ -302,18 +302,18 @@ static void writer_run(void *arg)
         }
         int64_t began_us = clock_monotonic_us();
         bool any = !list_is_empty(&waiting);
-        while ((link = list_pop_front(&waiting)) != NULL) {
+        while ((link = list_pop_front(&waiting)) != nullptr) {
             if (!list_is_empty(&waiting))
                 replica_prefetch(CONTAINER_OF(waiting.next, struct replica_entry, flush_link));
             add(w, CONTAINER_OF(link, struct replica_entry, flush_link));
         }
-        if (w->journal != NULL)
+        if (w->journal != nullptr)
             commit(w);
         int64_t now_us = clock_monotonic_us();
         if (any && w->gathers)
             (void)rest_until(&w->pausing, now_us + costs_pause_us(now_us - began_us));
         if (!stopping)
-            (void)rest_for(&w->rest, w->journal != NULL ? upkeep(w) : IDLE_MS);
+            (void)rest_for(&w->rest, w->journal != nullptr ? upkeep(w) : IDLE_MS);
     }
     if (w->draining) {
         (void)drain_help(&w->drain, RING_DRAINERS_MAX);
@@ -334,7 +334,7 @@ static void demand(struct writer *w) HOLDS(w->lock)
  * journal. */
 static void resume(struct writer *w) HOLDS(w->lock)
 {
-    if (!w->dir->had_journal || w->journal != NULL)
+    if (!w->dir->had_journal || w->journal != nullptr)
         return;
     demand(w);
     w->awaited = w->demanded;
@@ -362,7 +362,7 @@ static void demand_note(struct writer *w, const struct log *log) HOLDS(w->lock)
 static bool takes_flush(struct writer *w, const struct log *log, enum writer_moment moment)
     HOLDS(w->lock)
 {
-    if (w->stopping || w->journal != NULL)
+    if (w->stopping || w->journal != nullptr)
         return !w->stopping && !journal_is_broken(w->journal);
     if (moment == WRITER_QUEUED)
         return w->awaited;
@@ -372,7 +372,7 @@ static bool takes_flush(struct writer *w, const struct log *log, enum writer_mom
 
 bool writer_take(struct writer *w, struct replica_entry *e, enum writer_moment moment)
 {
-    if (e->base.partition == NULL)
+    if (e->base.partition == nullptr)
         return false;
     const struct log *log = partition_log(e->base.partition);
     if (!pays(w, log))
@@ -398,7 +398,7 @@ void writer_resume(struct writer *w)
 bool writer_had_journal(struct writer *w)
 {
     mutex_lock(&w->lock);
-    bool had = w->dir->had_journal || w->journal != NULL;
+    bool had = w->dir->had_journal || w->journal != nullptr;
     mutex_unlock(&w->lock);
     return had;
 }
@@ -457,7 +457,7 @@ void writer_stop(struct writer *w)
     mutex_unlock(&w->lock);
     rest_cut(&w->rest);
     if (started)
-        pthread_join(w->thread, NULL);
+        pthread_join(w->thread, nullptr);
 }
 
 bool writer_close(struct writer *w)
@@ -466,12 +466,12 @@ bool writer_close(struct writer *w)
         return true; /* a failed folder gets no marker of a clean stop */
     struct journal_place place = writer_place(w->dir);
     /* A journal that could not be begun may have left its file or its note. */
-    int err = w->journal != NULL ? journal_close(w->journal) : journal_remove(&place, true);
+    int err = w->journal != nullptr ? journal_close(w->journal) : journal_remove(&place, true);
     if (err != 0)
         LOG_ERROR("could not empty the journal of a log folder",
                   "dir=%s reason=\"%s\" next=\"the next start replays it\"", w->dir->path,
                   strerror(-err));
-    return err == 0 || w->journal == NULL;
+    return err == 0 || w->journal == nullptr;
 }
 
 void writer_free(struct writer *w)

@@ -57,12 +57,12 @@ void scrub_begin(struct scrub_reading *reading, const struct log *log, const str
     reading->size = seg->size;
     reading->end_offset = seg->end_offset;
     vec_clear(&reading->epochs.entries);
-    if (log == NULL)
+    if (log == nullptr)
         return;
     reading->truncations = log_truncations(log);
     reading->start_offset = log_start_offset(log);
     const struct epochs *sure = log_sure_epochs(log);
-    for (size_t i = 0; sure != NULL && i < sure->entries.count; i++)
+    for (size_t i = 0; sure != nullptr && i < sure->entries.count; i++)
         vec_push(&reading->epochs.entries, sure->entries.items[i]);
 }
 
@@ -75,7 +75,7 @@ void scrub_reading_deinit(struct scrub_reading *reading)
 bool scrub_is_current(const struct log *log, const struct segment *seg,
                       const struct scrub_reading *reading)
 {
-    return log != NULL && !log_is_failed(log) && log_truncations(log) == reading->truncations &&
+    return log != nullptr && !log_is_failed(log) && log_truncations(log) == reading->truncations &&
            log_segment_at(log, seg->base_offset) == seg;
 }
 
@@ -92,7 +92,7 @@ static int check_header(struct segment *seg, const struct scrub_reading *reading
 
 static void passed(struct scrub_reading *reading, const struct batch_header *h, struct slice batch)
 {
-    if (reading->audit != NULL)
+    if (reading->audit != nullptr)
         index_audit_batch(reading->audit, reading->position, h, batch);
     reading->position += batch_size(h);
     reading->expected_offset = batch_next_offset(h);

@@ -79,7 +79,7 @@ int adopt_run(struct job *job, int64_t local_start, int64_t high_watermark)
     /* A new leader's watermark may be too low yet for an object that reaches into its log. */
     mutex_lock(&job->r->lock);
     const struct partition *p = job_partition(job);
-    int err = p != NULL && partition_watermark_is_known(p) ? 0 : -ESTALE;
+    int err = p != nullptr && partition_watermark_is_known(p) ? 0 : -ESTALE;
     mutex_unlock(&job->r->lock);
     if (err == 0)
         err = list_all(job, local_start, high_watermark, &found);

@@ -158,13 +158,13 @@ static void trim(struct tier_cache *cache, const struct item *newest, int64_t id
         list_push_back(&gone, &item->link);
     }
     mutex_unlock(&cache->lock);
-    while ((link = list_pop_front(&gone)) != NULL)
+    while ((link = list_pop_front(&gone)) != nullptr)
         item_free(CONTAINER_OF(link, struct item, link));
 }
 
 void tier_cache_tend(struct tier_cache *cache)
 {
-    trim(cache, NULL, now_ms(cache) - IDLE_MS);
+    trim(cache, nullptr, now_ms(cache) - IDLE_MS);
 }
 
 void tier_cache_forget(struct tier_cache *cache, bool (*is_gone)(void *arg, struct uuid topic_id),
@@ -180,7 +180,7 @@ void tier_cache_forget(struct tier_cache *cache, bool (*is_gone)(void *arg, stru
         list_push_back(&gone, &item->link);
     }
     mutex_unlock(&cache->lock);
-    while ((link = list_pop_front(&gone)) != NULL)
+    while ((link = list_pop_front(&gone)) != nullptr)
         item_free(CONTAINER_OF(link, struct item, link));
 }
 
@@ -300,7 +300,7 @@ static bool item_settle(struct item *item, const struct store_call *call)
 static void write_out(const struct fs *fs, const struct store_call *call)
 {
     struct fs_file file;
-    if (fs->write_out == NULL || fs->open(fs->arg, call->path, FS_READ, &file) != 0)
+    if (fs->write_out == nullptr || fs->open(fs->arg, call->path, FS_READ, &file) != 0)
         return;
     fs_write_out(fs, file, 0, call->size);
     fs->close(fs->arg, file);
@@ -316,7 +316,7 @@ static void load_done(struct store_call *call)
         snprintf(call->reason, sizeof(call->reason), "%s",
                  call->err == -EBADMSG ? "the object is damaged" : strerror(-call->err));
     const struct fs *fs = item->folder->fs;
-    if (call->err != 0 && call->path != NULL && fs->remove(fs->arg, call->path) == -ENOENT)
+    if (call->err != 0 && call->path != nullptr && fs->remove(fs->arg, call->path) == -ENOENT)
         (void)fs->make_dir(fs->arg, item->folder->dir); /* it may have been removed for room */
     if (item_settle(item, call))
         LOG_ERROR("could not read from the store",
@@ -324,7 +324,7 @@ static void load_done(struct store_call *call)
                   call->reason);
     trim(cache, item, INT64_MIN);
     cache->parts.loaded(cache->parts.arg, key.topic_id, key.partition);
-    if (call->err == 0 && call->path != NULL)
+    if (call->err == 0 && call->path != nullptr)
         write_out(fs, call);
     mutex_lock(&cache->lock);
     cache->loads--; /* only now, so that reading ahead cannot outrun the disk */
@@ -352,7 +352,7 @@ static void load_begin(struct tier_cache *cache, const struct tier_ask *ask, str
     load->call.done = load_done;
     load->call.ahead = ask->ahead > 0;
     tier_entry_ask(ask->place, ask->entry, &load->call);
-    if (ask->chunk != NULL) {
+    if (ask->chunk != nullptr) {
         item->piece.chunk = *ask->chunk;
         load->call.position = ask->chunk->position;
         load->call.size = file_bytes(item);
@@ -362,7 +362,7 @@ static void load_begin(struct tier_cache *cache, const struct tier_ask *ask, str
     cache->unread_bytes += item->unread ? file_bytes(item) : 0;
     cache->loads++;
     cache->counts.requests++;
-    cache->counts.misses += ask->chunk != NULL && ask->ahead == 0;
+    cache->counts.misses += ask->chunk != nullptr && ask->ahead == 0;
     cache->paid_us += load->call.size * 1000000 / cache->bytes_per_second;
     cache->parts.store->get(cache->parts.store->arg, &load->call);
 }
@@ -371,7 +371,7 @@ static void load_begin(struct tier_cache *cache, const struct tier_ask *ask, str
  * push out each other's chunks. */
 static bool may_load(struct tier_cache *cache, const struct tier_ask *ask, int64_t now)
 {
-    int64_t size = ask->chunk != NULL ? ask->chunk->end_position - ask->chunk->position : 0;
+    int64_t size = ask->chunk != nullptr ? ask->chunk->end_position - ask->chunk->position : 0;
     cache->paid_us = MAX(cache->paid_us, (now - 1000) * 1000);
     if (cache->paid_us > now * 1000)
         return false;
@@ -397,7 +397,7 @@ static int item_use(struct tier_cache *cache, struct item *item, const struct ti
     item->used_ms = now_ms(cache);
     list_remove(&item->link);
     list_push_back(&cache->idle, &item->link);
-    cache->counts.hits += ask->chunk != NULL && ask->ahead == 0;
+    cache->counts.hits += ask->chunk != nullptr && ask->ahead == 0;
     return 0;
 }
 
@@ -405,29 +405,29 @@ int tier_cache_find(struct tier_cache *cache, const struct tier_ask *ask, struct
 {
     struct item_key key = {.topic_id = ask->place->topic_id,
                            .base_offset = ask->entry->base_offset,
-                           .position = ask->chunk != NULL ? ask->chunk->position : -1,
+                           .position = ask->chunk != nullptr ? ask->chunk->position : -1,
                            .partition = ask->place->partition,
                            .crc = ask->entry->crc};
     int64_t now = now_ms(cache);
     mutex_lock(&cache->lock);
     struct item *item = map_find(&cache->items, MAP_KEY(key));
-    if (item != NULL && ((item->state == ITEM_FAILED && now - item->used_ms >= RETRY_MS) ||
-                         (item->state == ITEM_READY && item->lost && item->users == 0))) {
+    if (item != nullptr && ((item->state == ITEM_FAILED && now - item->used_ms >= RETRY_MS) ||
+                            (item->state == ITEM_READY && item->lost && item->users == 0))) {
         item_unlink(cache, item);
         item_free(item); /* it has no file */
-        item = NULL;
+        item = nullptr;
     }
-    int err = item != NULL ? item_use(cache, item, ask) : -EAGAIN;
-    if (item == NULL && may_load(cache, ask, now))
+    int err = item != nullptr ? item_use(cache, item, ask) : -EAGAIN;
+    if (item == nullptr && may_load(cache, ask, now))
         load_begin(cache, ask, key);
     mutex_unlock(&cache->lock);
-    *piece = err == 0 ? &item->piece : NULL;
+    *piece = err == 0 ? &item->piece : nullptr;
     return err;
 }
 
 void tier_piece_release(struct tier_piece *piece, bool used_up)
 {
-    if (piece == NULL)
+    if (piece == nullptr)
         return;
     struct item *item = item_of(piece);
     struct tier_cache *cache = item->cache;
@@ -512,14 +512,14 @@ struct tier_cache *tier_cache_new(const struct tier_cache_parts *parts)
 
 void tier_cache_free(struct tier_cache *cache)
 {
-    if (cache == NULL)
+    if (cache == nullptr)
         return;
     CHECK(cache->loads == 0);
     MAP_FOR_EACH (entry, &cache->items)
         item_free(entry->value);
     map_deinit(&cache->items);
     mutex_deinit(&cache->lock);
-    for (struct folder *folder = cache->folder, *former; folder != NULL; folder = former) {
+    for (struct folder *folder = cache->folder, *former; folder != nullptr; folder = former) {
         former = folder->former;
         free(folder);
     }

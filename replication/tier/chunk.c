@@ -35,7 +35,7 @@ static int walk_open(const struct tier_piece *piece, struct walk **walk)
     struct opened opened = {.from.position = -1};
     char path[FS_PATH_MAX];
     int err = tier_piece_open(piece, &opened.fs, &opened.file);
-    *walk = NULL;
+    *walk = nullptr;
     if (err != 0)
         return err;
     tier_piece_path(piece, path);

@@ -233,12 +233,12 @@ static int map_step(struct job *job, struct tier_round *round, int64_t *moved_by
 
 void compact_drop(struct tier_work *work)
 {
-    if (work->round == NULL)
+    if (work->round == nullptr)
         return;
     offset_map_deinit(&work->round->map);
     vec_deinit(&work->round->open);
     free(work->round);
-    work->round = NULL;
+    work->round = nullptr;
 }
 
 static bool is_calm(const struct tier_calm *calm, const struct partition *p, int64_t age_ms)
@@ -259,12 +259,12 @@ bool compact_is_due(struct tier_work *work, const struct partition *p,
                options->cleaner.map_bytes_max > 0 && c->compact_enabled && c->tier.enabled &&
                !c->tier.copy_disabled && options->age.expires && partition_tier_has_records(p) &&
                !partition_tier_is_first_copy(p);
-    if (!may ||
-        (work->round != NULL && work->round->plan_end > partition_hold(p, DELETE_RECORDS).offset))
+    if (!may || (work->round != nullptr &&
+                 work->round->plan_end > partition_hold(p, DELETE_RECORDS).offset))
         compact_drop(work);
     if (!may || now_ms < work->compact_ms)
         return false;
-    return work->round != NULL ||
+    return work->round != nullptr ||
            (partition_tier_compaction(p).cleaned_offset < p->tier.end_offset &&
             !is_calm(&work->calm, p, options->age.ms));
 }
@@ -286,9 +286,9 @@ int compact_run(struct job *job)
     struct tier_work *work = job->work;
     const struct tier_cleaner *cleaner = &job->options->cleaner;
     int64_t began_ms = job->hands->now_ms(job->hands->arg), moved_bytes = 0;
-    if (work->round != NULL && work->round->life != job->head.life)
+    if (work->round != nullptr && work->round->life != job->head.life)
         compact_drop(work);
-    int err = work->round == NULL ? plan(job) : 0;
+    int err = work->round == nullptr ? plan(job) : 0;
     if (err == 0 && !work->round->is_mapped) {
         err = map_step(job, work->round, &moved_bytes);
         work->round->stats.bytes_read += moved_bytes;
@@ -298,7 +298,7 @@ int compact_run(struct job *job)
     int64_t now_ms = job->hands->now_ms(job->hands->arg);
     if (err == 0 && work->round->is_mapped && work->round->next_offset >= work->round->map_end)
         round_end(job, now_ms);
-    bool failed = err != 0 && (err != -ESTALE || work->round != NULL);
+    bool failed = err != 0 && (err != -ESTALE || work->round != nullptr);
     work->compact_failures = failed ? work->compact_failures + 1 : 0;
     int64_t pause_ms = backoff_ms(RETRY_MS, INT64_MAX, work->compact_failures);
     if (work->compact_failures >= FAILURES_MAX) {
@@ -306,7 +306,7 @@ int compact_run(struct job *job)
         bool lasts = err == -ENOENT || err == -ERANGE || err == -EBADMSG || err == -ENOBUFS;
         pause_ms = MIN(job->options->sweep_ms, (int64_t)(lasts ? DAMAGED_MS : GIVEN_UP_MS));
     }
-    if (work->round == NULL)
+    if (work->round == nullptr)
         pause_ms = MAX(pause_ms, cleaner->backoff_ms);
     work->compact_ms =
         MAX(after(now_ms, pause_ms), began_ms + moved_bytes * 1000 / cleaner->bytes_per_second);

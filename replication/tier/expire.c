@@ -76,7 +76,7 @@ static void pass_segments(struct walk *w)
     const struct partition *p = job_partition(w->job);
     w->start_offset = MAX(w->start_offset, w->job->head.end_offset);
     struct log_segments from =
-        p != NULL ? log_segments_from(p->log, w->start_offset) : (struct log_segments){0};
+        p != nullptr ? log_segments_from(p->log, w->start_offset) : (struct log_segments){0};
     w->total_bytes = from.size_bytes;
     for (size_t i = 0; i + 1 < from.count; i++) {
         const struct segment *seg = from.items[i];
@@ -95,9 +95,9 @@ static struct walk walk_begin(struct job *job, struct log_limits limits)
     w.total_bytes += job->index.dropped_bytes;
     mutex_lock(&job->r->lock);
     struct partition *p = job_partition(job);
-    if (p != NULL)
+    if (p != nullptr)
         w.start_offset = MAX(w.start_offset, MIN(partition_mirror_start(p), job->held_offset));
-    if (p != NULL && limits.bytes >= 0)
+    if (p != nullptr && limits.bytes >= 0)
         w.total_bytes += bytes_from(p->log, MAX(job->head.end_offset, job->start_offset));
     mutex_unlock(&job->r->lock);
     return w;

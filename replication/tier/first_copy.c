@@ -19,7 +19,7 @@ void first_copy_begin(struct job *job, struct tier_compaction *compaction)
 {
     mutex_lock(&job->r->lock);
     const struct partition *p = job_partition(job);
-    if (p != NULL && (log_is_compacted(p->log) || log_purges(p->log).end_offset > 0)) {
+    if (p != nullptr && (log_is_compacted(p->log) || log_purges(p->log).end_offset > 0)) {
         compaction->first_end_offset = log_end_offset(p->log);
         compaction->first_epoch = job->leader_epoch;
     }
@@ -49,7 +49,7 @@ int first_copy_mend(struct job *job)
 {
     mutex_lock(&job->r->lock);
     const struct partition *p = job_partition(job);
-    bool broken = p != NULL && p->tier.version == job->head.version && first_copy_is_broken(p);
+    bool broken = p != nullptr && p->tier.version == job->head.version && first_copy_is_broken(p);
     bool anew = broken && is_whole(p) && would_mix(p);
     mutex_unlock(&job->r->lock);
     if (!broken)

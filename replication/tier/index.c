@@ -52,7 +52,7 @@ bool tier_key_parse(const struct tier_place *place, const char *key, struct tier
     const char *at = strrchr(key, '/');
     for (int i = 0; i < KEY_FIELDS; i++) {
         char *end;
-        if (at == NULL || *at == '\0' || !isxdigit((uint8_t)at[1]))
+        if (at == nullptr || *at == '\0' || !isxdigit((uint8_t)at[1]))
             return false;
         n[i] = strtoull(at + 1, &end, i < 2 ? 10 : 16);
         at = end;

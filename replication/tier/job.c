@@ -64,10 +64,10 @@ static enum tier_task next_writing(const struct tier_work *work, const struct pa
 {
     struct tier_index index = tier_index_decode(p->tier.index, p->tier.start_offset);
     bool sweeps = !floor_equal(work->swept, work->ripe) || now_ms >= work->search_ms ||
-                  (!work->past_is_swept && work->round == NULL);
+                  (!work->past_is_swept && work->round == nullptr);
     if (p->config.log.tier.enabled && tier_index_full_run(&index, options->fanout) >= 0)
         return TIER_PAGE;
-    if (compacts && work->round != NULL && !work->has_compacted)
+    if (compacts && work->round != nullptr && !work->has_compacted)
         return TIER_COMPACT;
     if (work->upload_due && (!sweeps || work->has_swept)) /* neither may starve the other */
         return TIER_UPLOAD;
@@ -124,16 +124,17 @@ void tier_work_deinit(struct tier_work *work)
 struct partition *job_partition(const struct job *job)
 {
     struct partition *p = job->r->partition;
-    return p != NULL && (job->any_role || partition_check_leader(p, job->leader_epoch) == ERR_NONE)
+    return p != nullptr &&
+                   (job->any_role || partition_check_leader(p, job->leader_epoch) == ERR_NONE)
                ? p
-               : NULL;
+               : nullptr;
 }
 
 int job_look(struct job *job)
 {
     mutex_lock(&job->r->lock);
     const struct partition *p = job_partition(job);
-    if (p != NULL) {
+    if (p != nullptr) {
         job->head = p->tier;
         job->config = p->config.log;
         job->start_offset = partition_start_offset(p);
@@ -144,7 +145,7 @@ int job_look(struct job *job)
         job->index = tier_index_decode(job->head.index, job->head.start_offset);
     }
     mutex_unlock(&job->r->lock);
-    return p != NULL ? 0 : -ESTALE;
+    return p != nullptr ? 0 : -ESTALE;
 }
 
 int job_store_error(const struct store_call *call, struct tier_outcome *outcome)
@@ -258,8 +259,8 @@ static int32_t epochs_add(struct job *job, int64_t end_offset, struct buffer *ep
     buffer_append_slice(epochs, job->index.epochs);
     mutex_lock(&job->r->lock);
     const struct partition *p = job_partition(job);
-    const struct epochs *own = p != NULL ? log_sure_epochs(p->log) : NULL;
-    if (own != NULL) {
+    const struct epochs *own = p != nullptr ? log_sure_epochs(p->log) : nullptr;
+    if (own != nullptr) {
         FOR_EACH (e, own->entries.items, own->entries.count)
             if (e->start_offset < end_offset)
                 tier_epochs_add(epochs, e->epoch, MAX(e->start_offset, job->head.end_offset));

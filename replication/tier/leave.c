@@ -54,13 +54,13 @@ static bool all_are_whole(const struct partition *p)
  * whose newest records the store lacks. So it waits until all others are in sync. */
 static bool order_copy(struct partition *p)
 {
-    struct follower *next = NULL;
+    struct follower *next = nullptr;
     FOR_EACH (f, p->followers, p->state.replicas_count) {
         if (retention_follower_lacks_start(p, f))
             return false;
         next = f->log_start_offset > p->tier.start_offset ? f : next;
     }
-    if (next == NULL || p->state.isr_count < p->state.replicas_count)
+    if (next == nullptr || p->state.isr_count < p->state.replicas_count)
         return false;
     next->checked_start = next->log_start_offset;
     next->deleted_early = true;
@@ -78,7 +78,7 @@ int leave_run(struct job *job)
     bool commits = false;
     mutex_lock(&job->r->lock);
     struct partition *p = job_partition(job);
-    if (p != NULL && partition_tier_is_leaving(p) && p->tier.version == job->head.version) {
+    if (p != nullptr && partition_tier_is_leaving(p) && p->tier.version == job->head.version) {
         bool whole = log_start_offset(p->log) <= p->tier.start_offset;
         /* Segments end anywhere, so a disk may begin inside the first object that is kept. */
         int64_t expired_end =

@@ -17,7 +17,7 @@ static int mark_put(const struct tier_hands *hands, struct store_call *call,
     call->parts = &part;
     call->parts_count = 1;
     int err = job_call(hands, STORE_PUT, call, outcome);
-    call->parts = NULL;
+    call->parts = nullptr;
     store_call_deinit(call);
     return err;
 }
@@ -108,7 +108,7 @@ int tier_count(const struct tier_hands *hands, const struct tier_options *option
     int err = job_call(hands, STORE_LIST, &list, outcome);
     int64_t highest = count->number;
     FOR_EACH (key, list.keys.items, list.keys.count)
-        highest = MAX(highest, (int64_t)strtoll(key->text + size, NULL, 10));
+        highest = MAX(highest, (int64_t)strtoll(key->text + size, nullptr, 10));
     count->is_copied = highest > count->number;
     if (err == 0 && count->is_copied)
         err = tier_mark_generation(hands, &later, outcome);
@@ -134,7 +134,7 @@ int tier_delete(const struct tier_hands *hands, const struct tier_options *optio
         vec_clear(&list.keys);
         err = job_call(hands, STORE_LIST, &list, outcome);
         FOR_EACH (key, list.keys.items, list.keys.count)
-            newest = MAX(newest, (int64_t)strtoll(key->text + strlen(list.key), NULL, 10));
+            newest = MAX(newest, (int64_t)strtoll(key->text + strlen(list.key), nullptr, 10));
     } while (err == 0 && list.more.size > 0);
     store_call_deinit(&list);
     if (err != 0 || newest <= options->generation)

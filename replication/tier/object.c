@@ -65,12 +65,12 @@ static int read_range(struct job *job, const struct footer_builder *b, int64_t e
     *read = (struct log_read){0};
     mutex_lock(&job->r->lock);
     struct partition *p = job_partition(job);
-    enum error_code err = p == NULL ? ERR_NOT_LEADER_OR_FOLLOWER
+    enum error_code err = p == nullptr ? ERR_NOT_LEADER_OR_FOLLOWER
                           : log_is_doubted(p->log)
                               ? ERR_KAFKA_STORAGE_ERROR
                               : log_read(p->log, footer_builder_end(b), &limits, read);
     mutex_unlock(&job->r->lock);
-    if (err == ERR_NONE && job->hands->check != NULL)
+    if (err == ERR_NONE && job->hands->check != nullptr)
         err = job->hands->check(job->r, read);
     if (err == ERR_NOT_LEADER_OR_FOLLOWER || err == ERR_OFFSET_OUT_OF_RANGE)
         return -ESTALE;
@@ -82,8 +82,8 @@ static int add_aborted(struct job *job, struct footer_builder *b)
     int64_t end = footer_builder_end(b);
     mutex_lock(&job->r->lock);
     const struct partition *p = job_partition(job);
-    const struct log *log = p != NULL ? p->log : NULL;
-    int err = log == NULL || log_start_offset(log) > b->base_offset ? -ESTALE : 0;
+    const struct log *log = p != nullptr ? p->log : nullptr;
+    int err = log == nullptr || log_start_offset(log) > b->base_offset ? -ESTALE : 0;
     struct log_segments from =
         err == 0 ? log_segments_from(log, b->base_offset) : (struct log_segments){0};
     for (size_t i = 0; i < from.count; i++) {
@@ -110,7 +110,7 @@ int object_make(struct job *job, struct object *o, int64_t from, int64_t end)
         disk_background_begin();
         err = add_range(b, &read.range, end);
         disk_background_end();
-        if (err == -EBADMSG && job->hands->check != NULL)
+        if (err == -EBADMSG && job->hands->check != nullptr)
             (void)job->hands->check(job->r, &read);
         if (read.range.size == 0) /* the check has released it */
             break;

@@ -146,7 +146,7 @@ bool read_back_is_due(struct tier_work *work, struct partition *p,
 static struct partition *same_life(const struct job *job)
 {
     struct partition *p = job_partition(job);
-    return p != NULL && p->tier.life == job->head.life ? p : NULL;
+    return p != nullptr && p->tier.life == job->head.life ? p : nullptr;
 }
 
 static void note_read(struct job *job, struct step step)
@@ -154,11 +154,11 @@ static void note_read(struct job *job, struct step step)
     struct tier_read_back *b = &job->work->read_back;
     mutex_lock(&job->r->lock);
     struct partition *p = same_life(job);
-    if (p != NULL && step.whole)
+    if (p != nullptr && step.whole)
         p->proof.read_end = step.end;
-    if (p != NULL && step.from <= MAX(b->look_offset, local_start(p)))
+    if (p != nullptr && step.from <= MAX(b->look_offset, local_start(p)))
         b->look_offset = MAX(b->look_offset, step.end);
-    if (p != NULL && step.from <= MAX(p->proof.seen_end, local_start(p)) &&
+    if (p != nullptr && step.from <= MAX(p->proof.seen_end, local_start(p)) &&
         step.end > p->proof.seen_end) {
         p->proof.seen_end = step.end;
         p->proof.is_lost = false;
@@ -176,8 +176,8 @@ static bool note_lost(struct job *job, const struct tier_entry *lost)
 {
     mutex_lock(&job->r->lock);
     struct partition *p = same_life(job);
-    bool news = p != NULL && !p->proof.is_lost;
-    if (p != NULL) {
+    bool news = p != nullptr && !p->proof.is_lost;
+    if (p != nullptr) {
         p->proof.seen_end = MIN(p->proof.seen_end, lost->base_offset);
         p->proof.read_end = MIN(p->proof.read_end, lost->base_offset);
         p->proof.is_lost = true;
@@ -239,7 +239,7 @@ int read_back_run(struct job *job)
     struct tier_entry bad = {0};
     mutex_lock(&job->r->lock);
     const struct partition *p = same_life(job);
-    struct step step = p != NULL ? step_of(b, p) : (struct step){0};
+    struct step step = p != nullptr ? step_of(b, p) : (struct step){0};
     mutex_unlock(&job->r->lock);
     step.end = MIN(step.end, job->head.end_offset);
     int err = step.from < step.end ? step_run(job, step, &bad) : -ESTALE;

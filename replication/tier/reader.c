@@ -33,8 +33,8 @@ static struct tier_index index_of(const struct partition *p)
 
 static struct view view_of(const struct tier_reader *reader, const struct partition *p)
 {
-    return (struct view){.cache = reader != NULL ? reader->cache : NULL,
-                         .place = {reader != NULL ? reader->prefix : "", p->topic_id, p->index},
+    return (struct view){.cache = reader != nullptr ? reader->cache : nullptr,
+                         .place = {reader != nullptr ? reader->prefix : "", p->topic_id, p->index},
                          .index = index_of(p),
                          .local_start = log_start_offset(p->log)};
 }
@@ -42,9 +42,9 @@ static struct view view_of(const struct tier_reader *reader, const struct partit
 static int find(const struct view *v, const struct tier_entry *entry,
                 const struct tier_chunk *chunk, int ahead, struct tier_piece **piece)
 {
-    *piece = NULL;
+    *piece = nullptr;
     struct tier_ask ask = {&v->place, entry, chunk, ahead};
-    return v->cache != NULL ? tier_cache_find(v->cache, &ask, piece) : -EIO;
+    return v->cache != nullptr ? tier_cache_find(v->cache, &ask, piece) : -EIO;
 }
 
 /* Finds the first object that ends above `offset`; -ENOENT if there is none. After other errors
@@ -52,14 +52,14 @@ static int find(const struct view *v, const struct tier_entry *entry,
 static int find_object(const struct view *v, int64_t offset, int ahead, struct tier_entry *entry)
 {
     struct slice entries = v->index.entries;
-    struct tier_piece *page = NULL;
+    struct tier_piece *page = nullptr;
     for (;;) {
         int i = tier_entries_find(entries, offset);
         int err = i < tier_entries_count(entries) ? 0 : -ENOENT;
         if (err == 0)
             *entry = tier_entry_at(entries, i);
         tier_piece_release(page, false);
-        if (err != 0 || entry->level == 0 || (err = find(v, entry, NULL, ahead, &page)) != 0)
+        if (err != 0 || entry->level == 0 || (err = find(v, entry, nullptr, ahead, &page)) != 0)
             return err;
         entries = tier_page_entries(buffer_slice(&page->bytes));
     }
@@ -75,7 +75,7 @@ static int find_spot(const struct view *v, int64_t offset, int ahead, struct spo
     *spot = (struct spot){0};
     int err = find_object(v, offset, ahead, &spot->entry);
     if (err == 0)
-        err = find(v, &spot->entry, NULL, ahead, &spot->footer);
+        err = find(v, &spot->entry, nullptr, ahead, &spot->footer);
     while (err == 0 && chunk_of(spot).end_offset <= offset)
         spot->chunk++;
     return err;
@@ -91,7 +91,7 @@ static void look_on(const struct view *v, struct tier_piece *piece)
     bool all = true;
     for (int i = 0; i < AHEAD_FIRST << streak && offset < v->local_start; i++) {
         struct spot spot;
-        struct tier_piece *ahead = NULL;
+        struct tier_piece *ahead = nullptr;
         int err = find_spot(v, offset, next, &spot);
         if (err == -ENOENT)
             break;
@@ -122,7 +122,7 @@ static int read_spot(const struct view *v, const struct spot *spot, const struct
     if ((goes_on || used_up) && !atomic_load(&piece->looked_on))
         look_on(v, piece);
     tier_piece_release(piece, used_up);
-    if (out->range.size > 0 && wish->aborted != NULL)
+    if (out->range.size > 0 && wish->aborted != nullptr)
         footer_each_aborted(buffer_slice(&spot->footer->bytes), wish->offset, out->tiered_end,
                             wish->aborted, wish->arg);
     return err;
@@ -141,7 +141,7 @@ static enum error_code read_after_hole(struct partition *p, const struct tier_wi
                                        const struct log_read_limits *limits, struct log_read *out)
 {
     enum error_code err = log_read(p->log, p->tier.end_offset, limits, out);
-    if (out->range.size > 0 && wish->aborted != NULL)
+    if (out->range.size > 0 && wish->aborted != nullptr)
         log_each_aborted(p->log, p->tier.end_offset, log_read_end_offset(out), wish->aborted,
                          wish->arg);
     return err;
@@ -210,7 +210,7 @@ static int search_entries(const struct view *v, struct slice entries, struct chu
         struct tier_entry e = tier_entry_at(entries, i);
         if (!may_have(search, e.base_offset, e.end_offset, e.newest_ms))
             continue;
-        err = find(v, &e, NULL, 0, &piece);
+        err = find(v, &e, nullptr, 0, &piece);
         if (err == 0 && e.level > 0)
             err = search_entries(v, tier_page_entries(buffer_slice(&piece->bytes)), search);
         else if (err == 0)

@@ -50,7 +50,7 @@ static bool key_parse(const char *prefix, const char *key, struct restore_object
     int64_t n[FIELDS];
     char *at = strchr(key + strlen(prefix), '-');
     FOR_EACH (field, n, FIELDS)
-        if (at == NULL || *at != '-' || (*field = strtoll(at + 1, &at, 16)) < 0)
+        if (at == nullptr || *at != '-' || (*field = strtoll(at + 1, &at, 16)) < 0)
             return false;
     *out =
         (struct restore_object){n[0], n[1],         n[2],       n[3], n[4] & UINT32_MAX, n[5], n[6],

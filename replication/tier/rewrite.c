@@ -54,7 +54,7 @@ static bool ends_open(struct group *g, const struct batch_header *h)
 {
     int64_t id = h->producer_id;
     if (batch_is_control(h))
-        return map_remove(&g->open, MAP_KEY(id)) != NULL;
+        return map_remove(&g->open, MAP_KEY(id)) != nullptr;
     if (batch_is_transactional(h))
         map_put(&g->open, MAP_KEY(id), g);
     return false;

@@ -32,7 +32,7 @@ bool saved_key_parse(const struct job *job, const char *key, struct tier_entry *
 {
     char page[STORE_KEY_SIZE];
     const char *ending = strrchr(key, '.');
-    if (ending == NULL || strcmp(ending, ENDING) != 0)
+    if (ending == nullptr || strcmp(ending, ENDING) != 0)
         return false;
     snprintf(page, sizeof(page), "%.*s", (int)(ending - key), key);
     return tier_key_parse(&job->place, page, out);
@@ -110,10 +110,10 @@ static bool fits_log(struct job *job, int64_t end_offset, int32_t last_epoch)
     bool fits = false;
     mutex_lock(&job->r->lock);
     const struct partition *p = job_partition(job);
-    int64_t log_end = p != NULL ? log_end_offset(p->log) : 0;
-    if (p != NULL && last_epoch < job->leader_epoch)
+    int64_t log_end = p != nullptr ? log_end_offset(p->log) : 0;
+    if (p != nullptr && last_epoch < job->leader_epoch)
         fits = log_epoch_at(p->log, MIN(end_offset, log_end) - 1) <= last_epoch;
-    else if (p != NULL)
+    else if (p != nullptr)
         fits = log_epoch_at(p->log, log_end - 1) < job->leader_epoch - OWN_EPOCHS;
     mutex_unlock(&job->r->lock);
     return fits;

@@ -48,7 +48,7 @@ static struct chain *chain_of(struct tails *t, struct partition *p, const struct
 {
     struct since now = {t->object.index, t->object.written_ms, t->sent_bytes};
     struct chain *c = map_find(&t->chains, MAP_KEY(piece->key));
-    if (c == NULL) {
+    if (c == nullptr) {
         c = mem_zalloc(sizeof(*c));
         c->key = piece->key;
         map_put(&t->chains, MAP_KEY(c->key), c);
@@ -103,10 +103,10 @@ static int copy_range(struct tails *t, const struct file_range *range, struct pi
 static struct partition *led(struct replica *r, int32_t leader_epoch)
 {
     struct partition *p = r->partition;
-    return p != NULL && partition_role(p) == PARTITION_LEADER && !log_is_doubted(p->log) &&
+    return p != nullptr && partition_role(p) == PARTITION_LEADER && !log_is_doubted(p->log) &&
                    partition_leader_epoch(p) == leader_epoch && partition_watermark_is_known(p)
                ? p
-               : NULL;
+               : nullptr;
 }
 
 /* -EBADMSG: the log cannot be read there now. */
@@ -119,10 +119,10 @@ static int copy_next(struct tails *t, const struct tier_hands *hands, struct rep
         .end_offset = high_watermark, .bytes_max = (int32_t)left, .at_least_one = true};
     mutex_lock(&r->lock);
     struct partition *p = led(r, piece->leader_epoch);
-    enum error_code refused = p != NULL ? log_read(p->log, piece->end_offset, &limits, &read)
-                                        : ERR_NOT_LEADER_OR_FOLLOWER;
+    enum error_code refused = p != nullptr ? log_read(p->log, piece->end_offset, &limits, &read)
+                                           : ERR_NOT_LEADER_OR_FOLLOWER;
     mutex_unlock(&r->lock);
-    if (refused == ERR_NONE && hands->check != NULL)
+    if (refused == ERR_NONE && hands->check != nullptr)
         refused = hands->check(r, &read);
     if (refused != ERR_NONE || read.range.size == 0)
         return -EBADMSG;
@@ -148,11 +148,11 @@ int tails_add(struct tails *t, const struct tier_hands *hands, struct replica *r
         .key = {r->topic_id, r->index}, .leader_epoch = leader_epoch, .position = t->object.bytes};
     int64_t high_watermark = 0;
     bool uploads = false, waits = false;
-    struct chain *c = NULL;
+    struct chain *c = nullptr;
     mutex_lock(&r->lock);
     struct partition *p = led(r, leader_epoch);
     /* A mirror may still cut its newest records, but a restore point must not wait for it. */
-    if (p != NULL && (partition_is_tiered(p) || partition_is_mirrored(p))) {
+    if (p != nullptr && (partition_is_tiered(p) || partition_is_mirrored(p))) {
         int64_t stored_end = MAX(p->tier.end_offset, log_start_offset(p->log));
         high_watermark = p->high_watermark;
         piece.start_offset = partition_start_offset(p);
@@ -162,7 +162,7 @@ int tails_add(struct tails *t, const struct tier_hands *hands, struct replica *r
         waits = is_behind(t, p, c->sent_end);
     }
     mutex_unlock(&r->lock);
-    if (c == NULL)
+    if (c == nullptr)
         return 0;
     piece.base_offset = piece.end_offset = c->sent_end;
     int err = 0;
@@ -224,7 +224,7 @@ bool tails_are_listed(const struct tails *t, const struct restore_objects *all)
     }
     FOR_EACH (o, t->needed.items, t->needed.count) {
         int64_t key[] = {o->node_id, o->written_ms, o->list_crc};
-        are = are && map_find(&listed, MAP_KEY(key)) != NULL;
+        are = are && map_find(&listed, MAP_KEY(key)) != nullptr;
     }
     map_deinit(&listed);
     return are;

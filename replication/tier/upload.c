@@ -132,7 +132,7 @@ int upload_run(struct job *job)
     struct plan plan = {0};
     mutex_lock(&job->r->lock);
     struct partition *p = job_partition(job);
-    bool same = p != NULL && p->tier.version == job->head.version,
+    bool same = p != nullptr && p->tier.version == job->head.version,
          hole = same && has_hole(p, job->options);
     int64_t high_watermark = same ? p->high_watermark : 0;
     if (same)

@@ -109,7 +109,7 @@ int upload_again(struct job *job, const struct tier_entry *lost)
     mutex_lock(&job->r->lock);
     const struct partition *p = job_partition(job);
     bool has =
-        p != NULL && log_start_offset(p->log) <= from && p->high_watermark >= lost->end_offset;
+        p != nullptr && log_start_offset(p->log) <= from && p->high_watermark >= lost->end_offset;
     bool leads =
         has && job->leader_epoch >= 0 && partition_check_leader(p, job->leader_epoch) == ERR_NONE;
     mutex_unlock(&job->r->lock);

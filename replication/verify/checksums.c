@@ -53,7 +53,7 @@ static void job_end(struct job *job)
 
 void checksums_free(struct checksums *cs)
 {
-    if (cs == NULL)
+    if (cs == nullptr)
         return;
     FOR_EACH (job, cs->jobs, CHECKSUMS_JOBS_MAX)
         job_end(job);
@@ -86,8 +86,8 @@ static enum error_code read_on(struct checksums *cs, struct replica *r, const st
     struct walk *w = reader->walk;
     int64_t deadline_us = clock_monotonic_us() + STEP_US, from = w->offset;
     enum error_code err = ERR_NONE;
-    while (err == ERR_NONE && w->offset < reader->to && !(reader->full != NULL && *reader->full) &&
-           await_turn(cs, deadline_us)) {
+    while (err == ERR_NONE && w->offset < reader->to &&
+           !(reader->full != nullptr && *reader->full) && await_turn(cs, deadline_us)) {
         int64_t began_us = clock_monotonic_us();
         w->read_bytes = 0;
         disk_background_begin();
@@ -95,7 +95,7 @@ static enum error_code read_on(struct checksums *cs, struct replica *r, const st
         disk_background_end();
         out->read_bytes += w->read_bytes;
         cs->free_us = began_us + scrub_pause_us(w->read_bytes, 0, cs->bytes_per_second);
-        if (reader->full != NULL && w->offset == from) /* the next question would begin anew */
+        if (reader->full != nullptr && w->offset == from) /* the next question would begin anew */
             deadline_us = cs->free_us + STEP_US;
     }
     if (err == ERR_CORRUPT_MESSAGE)
@@ -153,7 +153,7 @@ static enum error_code sum_newest(struct checksums *cs, struct replica *r, struc
         job->walk = (struct walk){.offset = in->from, .markers_below = INT64_MAX};
     }
     enum error_code err =
-        read_on(cs, r, &(struct reader){&job->walk, in->bound, newest_visit, n, NULL}, out);
+        read_on(cs, r, &(struct reader){&job->walk, in->bound, newest_visit, n, nullptr}, out);
     job->passing = err == ERR_NONE;
     if (err == ERR_NONE && job->walk.offset >= in->bound) {
         out->reached = MIN(n->full_at, in->to);
@@ -165,7 +165,7 @@ static enum error_code sum_newest(struct checksums *cs, struct replica *r, struc
 /* Returns the job of this comparison, or NULL. A survey begins it anew, if there is room. */
 static struct job *job_of(struct checksums *cs, const struct checksum_replica_request *in)
 {
-    struct job *found = NULL, *unused = NULL;
+    struct job *found = nullptr, *unused = nullptr;
     FOR_EACH (job, cs->jobs, CHECKSUMS_JOBS_MAX) {
         bool same = uuid_equal(job->id, in->id) && uuid_equal(job->topic_id, in->topic_id) &&
                     job->partition == in->partition;
@@ -176,7 +176,7 @@ static struct job *job_of(struct checksums *cs, const struct checksum_replica_re
             found = job;
         }
     }
-    if (in->step != COMPARISON_SURVEY || !in->newest || unused == NULL)
+    if (in->step != COMPARISON_SURVEY || !in->newest || unused == nullptr)
         return found;
     *unused = (struct job){.id = in->id, .topic_id = in->topic_id, .partition = in->partition};
     return unused;
@@ -191,13 +191,13 @@ static enum error_code hold(struct replica *r, struct job *job, int8_t step) HOL
         log_pause_compaction(log, 0);
         return ERR_NONE;
     }
-    if (job != NULL && step == COMPARISON_SURVEY) {
+    if (job != nullptr && step == COMPARISON_SURVEY) {
         job->swaps = log_swaps(log);
         job->size_bytes = size_bytes;
     }
-    if (job == NULL ? step == COMPARISON_SUM : job->swaps != log_swaps(log))
+    if (job == nullptr ? step == COMPARISON_SUM : job->swaps != log_swaps(log))
         return ERR_FETCH_SESSION_ID_NOT_FOUND;
-    if (job == NULL || size_bytes > 2 * job->size_bytes + GROWTH_BYTES)
+    if (job == nullptr || size_bytes > 2 * job->size_bytes + GROWTH_BYTES)
         return ERR_THROTTLING_QUOTA_EXCEEDED;
     job->until_ms = clock_monotonic_ms() + FORGET_MS;
     log_pause_compaction(log, job->until_ms);
@@ -212,7 +212,7 @@ static enum error_code describe(struct replica *r, struct job *job,
 {
     enum error_code err = ERR_KAFKA_STORAGE_ERROR;
     mutex_lock(&r->lock);
-    if (r->partition != NULL && !state_is_removed(ENTRY(r)->state)) {
+    if (r->partition != nullptr && !state_is_removed(ENTRY(r)->state)) {
         struct log *log = partition_log(r->partition);
         int64_t committed = partition_high_watermark(r->partition);
         out->leader_epoch = partition_leader_epoch(r->partition);
@@ -249,11 +249,11 @@ void checksums_answer(struct checksums *cs, const struct checksum_replica_reques
     bool valid = in->step == COMPARISON_SUM
                      ? in->from >= 0 && in->from < in->to && in->to <= in->bound
                      : in->step == COMPARISON_SURVEY || in->step == COMPARISON_RELEASE;
-    struct job *job = valid ? job_of(cs, in) : NULL;
-    struct replica *r = valid ? replicas_find(cs->replicas, in->topic_id, in->partition) : NULL;
-    enum error_code err = !valid      ? ERR_INVALID_REQUEST
-                          : r == NULL ? ERR_REPLICA_NOT_AVAILABLE
-                                      : answer(cs, r, job, in, out);
+    struct job *job = valid ? job_of(cs, in) : nullptr;
+    struct replica *r = valid ? replicas_find(cs->replicas, in->topic_id, in->partition) : nullptr;
+    enum error_code err = !valid         ? ERR_INVALID_REQUEST
+                          : r == nullptr ? ERR_REPLICA_NOT_AVAILABLE
+                                         : answer(cs, r, job, in, out);
     out->error_code = (int16_t)err;
     replica_unref(r);
 }

@@ -31,11 +31,11 @@ static void enter(struct walk *w, const struct log *log, struct segment *seg)
 
 static enum error_code place_find(struct walk *w, struct log *log, struct place *out)
 {
-    if (log == NULL)
+    if (log == nullptr)
         return ERR_KAFKA_STORAGE_ERROR;
     if (w->offset < log_start_offset(log))
         return ERR_OFFSET_OUT_OF_RANGE;
-    for (struct segment *seg = log_segment_at(log, w->offset); seg != NULL;
+    for (struct segment *seg = log_segment_at(log, w->offset); seg != nullptr;
          seg = log_segment_after(log, seg)) {
         bool stays = seg == w->segment && log_truncations(log) == w->truncations;
         if (seg->end_offset <= w->offset || (stays ? w->reading.position : 0) >= seg->size)
@@ -78,14 +78,14 @@ static int read_chunk(struct walk *w, const struct place *at)
 static enum error_code note_aborted(struct walk *w, const struct log *log)
 {
     int64_t end = w->reading.expected_offset;
-    if (log == NULL)
+    if (log == nullptr)
         return ERR_KAFKA_STORAGE_ERROR;
     if (w->offset < log_start_offset(log))
         return ERR_OFFSET_OUT_OF_RANGE;
     if (log_truncations(log) != w->truncations)
         return CHANGED;
     vec_clear(&w->aborted);
-    for (struct segment *seg = log_segment_at(log, w->offset); seg != NULL;
+    for (struct segment *seg = log_segment_at(log, w->offset); seg != nullptr;
          seg = log_segment_after(log, seg)) {
         const struct txn_index *ix = &seg->txns;
         FOR_EACH (txn, ix->entries.items, (ptrdiff_t)ix->entries.count) {
@@ -144,9 +144,9 @@ enum error_code walk_step(struct walk *w, struct replica *r, int64_t to, walk_vi
     mutex_lock(&r->lock);
     enum error_code err = place_find(w, replica_log(r), &at);
     mutex_unlock(&r->lock);
-    if (err == ERR_NONE && at.segment == NULL)
+    if (err == ERR_NONE && at.segment == nullptr)
         w->offset = to;
-    if (at.segment == NULL)
+    if (at.segment == nullptr)
         return err;
     int bad = read_chunk(w, &at);
     mutex_lock(&r->lock);
@@ -159,7 +159,7 @@ enum error_code walk_step(struct walk *w, struct replica *r, int64_t to, walk_vi
         err = damaged(w, r, &at, bad);
     if (stopped != 0) { /* `reading` is ahead of the offset */
         segment_unref(w->segment);
-        w->segment = NULL;
+        w->segment = nullptr;
     }
     segment_unpin(at.segment);
     return err;

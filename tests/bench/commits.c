@@ -85,8 +85,8 @@ static struct connection *connection_of(int port, int number)
 
 static struct frame *frames_read(size_t *count)
 {
-    struct frame *frames = NULL;
-    char *line = NULL;
+    struct frame *frames = nullptr;
+    char *line = nullptr;
     size_t room = 0;
     for (*count = 0; getline(&line, &room, stdin) > 0; ++*count) {
         char *hex = strchr(line, ' ');

@@ -110,14 +110,14 @@ static void *sync_all(void *arg)
         must(fdatasync(s->file), "fdatasync");
         note(s, 0, written);
     }
-    return NULL;
+    return nullptr;
 }
 
 static void store(struct server *s, int64_t size)
 {
-    if (s->partitions == NULL || s->synced)
+    if (s->partitions == nullptr || s->synced)
         write_all(s->file, piece, (size_t)size);
-    if (s->partitions == NULL)
+    if (s->partitions == nullptr)
         return;
     if (s->synced && (s->written + size) / JOURNAL_BYTES > s->written / JOURNAL_BYTES)
         must(lseek(s->file, 0, SEEK_SET), "lseek");
@@ -173,11 +173,11 @@ static _Noreturn void serve(int argc, char **argv)
         partitions_open(&s, argv[4]);
     for (int i = 0; i < s.count; i++)
         s.sockets[i] = (struct pollfd){socket_open(argv[5 + i], i == 0), POLLIN, POLLIN};
-    s.sockets[0].fd = (int)must(accept(s.sockets[0].fd, NULL, NULL), "accept");
+    s.sockets[0].fd = (int)must(accept(s.sockets[0].fd, nullptr, nullptr), "accept");
     signal(SIGPIPE, SIG_IGN);
     pthread_t thread;
     if (s.synced)
-        pthread_create(&thread, NULL, sync_all, &s);
+        pthread_create(&thread, nullptr, sync_all, &s);
     do {
         if (s.count > 1)
             must(poll(s.sockets, (nfds_t)s.count, -1), "poll");

@@ -36,11 +36,11 @@ static rd_kafka_t *client_new(rd_kafka_type_t type, const struct load *load, con
              load->addresses);
     settings_add(conf, common);
     settings_add(conf, settings);
-    if (getenv("CLIENT_SETTINGS") != NULL)
+    if (getenv("CLIENT_SETTINGS") != nullptr)
         settings_add(conf, getenv("CLIENT_SETTINGS"));
     rd_kafka_conf_set_events(conf, RD_KAFKA_EVENT_DR);
     rd_kafka_t *client = rd_kafka_new(type, conf, error, sizeof(error));
-    if (client == NULL)
+    if (client == nullptr)
         die("client", error);
     return client;
 }
@@ -48,8 +48,8 @@ static rd_kafka_t *client_new(rd_kafka_type_t type, const struct load *load, con
 static rd_kafka_event_t *report_await(const char *what)
 {
     rd_kafka_event_t *event = rd_kafka_queue_poll(reports, WAIT_MS);
-    if (event == NULL || rd_kafka_event_error(event))
-        die(what, event != NULL ? rd_kafka_event_error_string(event) : "timed out");
+    if (event == nullptr || rd_kafka_event_error(event))
+        die(what, event != nullptr ? rd_kafka_event_error_string(event) : "timed out");
     return event;
 }
 
@@ -62,11 +62,11 @@ static void acl_create(const char *name)
     rd_kafka_AclBinding_t *acl = rd_kafka_AclBinding_new(
         RD_KAFKA_RESOURCE_TOPIC, name, RD_KAFKA_RESOURCE_PATTERN_LITERAL, user, "*",
         RD_KAFKA_ACL_OPERATION_ALL, RD_KAFKA_ACL_PERMISSION_TYPE_ALLOW, error, sizeof(error));
-    rd_kafka_CreateAcls(producer, &acl, 1, NULL, reports);
+    rd_kafka_CreateAcls(producer, &acl, 1, nullptr, reports);
     rd_kafka_event_t *event = report_await("create ACL");
     const rd_kafka_error_t *refusal =
         rd_kafka_acl_result_error(rd_kafka_CreateAcls_result_acls(event, &size)[0]);
-    if (refusal != NULL)
+    if (refusal != nullptr)
         die("create ACL", rd_kafka_error_string(refusal));
     rd_kafka_event_destroy(event);
     rd_kafka_AclBinding_destroy(acl);
@@ -85,10 +85,10 @@ static void load_open(const struct load *load)
     reports = rd_kafka_queue_get_main(producer);
     acl_create(load->name);
     rd_kafka_NewTopic_t *spec = rd_kafka_NewTopic_new(load->name, 1, -1, error, sizeof(error));
-    rd_kafka_CreateTopics(producer, &spec, 1, NULL, reports);
+    rd_kafka_CreateTopics(producer, &spec, 1, nullptr, reports);
     rd_kafka_event_destroy(report_await("create topic"));
     rd_kafka_NewTopic_destroy(spec);
-    topic = rd_kafka_topic_new(producer, load->name, NULL);
+    topic = rd_kafka_topic_new(producer, load->name, nullptr);
     for (size_t i = 0; i < sizeof(records); i++)
         records[i / RECORD_BYTES][i % RECORD_BYTES] = (char)rand();
 }
@@ -96,7 +96,7 @@ static void load_open(const struct load *load)
 static void load_send(const struct load *load)
 {
     for (int i = 0; i < load->batch; i++)
-        if (rd_kafka_produce(topic, 0, 0, records[i], RECORD_BYTES, NULL, 0, NULL) != 0)
+        if (rd_kafka_produce(topic, 0, 0, records[i], RECORD_BYTES, nullptr, 0, nullptr) != 0)
             die("produce", rd_kafka_err2str(rd_kafka_last_error()));
 }
 
@@ -115,7 +115,7 @@ static void load_consume(const struct load *load)
     /* With a full queue librdkafka would pause for a second. */
     rd_kafka_t *consumer = client_new(
         RD_KAFKA_CONSUMER, load, "queued.min.messages=10000000 queued.max.messages.kbytes=2000000");
-    rd_kafka_topic_t *source = rd_kafka_topic_new(consumer, load->name, NULL);
+    rd_kafka_topic_t *source = rd_kafka_topic_new(consumer, load->name, nullptr);
     const struct rd_kafka_metadata *leaders;
     if (rd_kafka_metadata(consumer, 0, source, &leaders, WAIT_MS) != 0 ||
         rd_kafka_consume_start(source, 0, 0) != 0)
@@ -123,8 +123,8 @@ static void load_consume(const struct load *load)
     rd_kafka_metadata_destroy(leaders);
     for (int64_t i = 0; i < load->count; i++) {
         rd_kafka_message_t *record = rd_kafka_consume(source, 0, WAIT_MS);
-        if (record == NULL || record->err)
-            die("consume", record != NULL ? rd_kafka_message_errstr(record) : "timed out");
+        if (record == nullptr || record->err)
+            die("consume", record != nullptr ? rd_kafka_message_errstr(record) : "timed out");
         rd_kafka_message_destroy(record);
     }
 }

@@ -45,8 +45,8 @@ static void build(struct buffer *out, size_t size, int value_size, struct rng *k
     batch_builder_init(&b);
     while (b.body.size + (size_t)value_size + 100 < size) {
         int n =
-            keys != NULL ? snprintf(key, sizeof(key), "key-%" PRIu64, rng_below(keys, KEYS)) : 0;
-        batch_builder_append(&b, time_ms, keys != NULL ? slice_of(key, (size_t)n) : SLICE_NULL,
+            keys != nullptr ? snprintf(key, sizeof(key), "key-%" PRIu64, rng_below(keys, KEYS)) : 0;
+        batch_builder_append(&b, time_ms, keys != nullptr ? slice_of(key, (size_t)n) : SLICE_NULL,
                              slice_of(value, (size_t)value_size), SLICE_NULL, 0);
     }
     CHECK(batch_builder_finish(&b, CODEC_NONE, CODEC_LEVEL_DEFAULT, out) == 0);
@@ -117,7 +117,7 @@ static double append_batches(const char *folder, const struct buffer *batch, int
                                &v) == ERR_NONE);
         CHECK(validated_finish(&v, &rules, clock_wall_ms(), &scratch, &rebuilt, &bytes) ==
               ERR_NONE);
-        CHECK(replica_append_checked(r, batch->data, batch->size, &v.header, -1, NULL, NULL,
+        CHECK(replica_append_checked(r, batch->data, batch->size, &v.header, -1, nullptr, nullptr,
                                      &result) == ERR_NONE);
         arena_deinit(&arena);
     }
@@ -132,7 +132,7 @@ static void measure_append(const char *folder, int mib)
 {
     struct buffer batch = {0};
     double plain = 1e9, ours = 1e9;
-    build(&batch, MIB, 1000, NULL, clock_wall_ms());
+    build(&batch, MIB, 1000, nullptr, clock_wall_ms());
     for (int i = 0; i < ROUNDS; i++) { /* alternate, and keep the best time of each */
         plain = MIN(plain, append_plainly(folder, &batch, mib));
         ours = MIN(ours, append_batches(folder, &batch, mib));
@@ -155,7 +155,7 @@ static struct log *log_make(const char *folder, struct log_config *config, int64
     for (int64_t time_ms = 1; bytes > 0; time_ms++) {
         int64_t offset;
         buffer_clear(&batch);
-        build(&batch, 16384, keys != NULL ? 1000 : 100, keys, time_ms);
+        build(&batch, 16384, keys != nullptr ? 1000 : 100, keys, time_ms);
         CHECK(log_append(log, batch.data, batch.size, 0, time_ms, &offset) == ERR_NONE);
         bytes -= (int64_t)batch.size;
     }
@@ -166,7 +166,7 @@ static struct log *log_make(const char *folder, struct log_config *config, int64
 static void look_up(const char *folder, int segments)
 {
     struct log_config config = log_config_default();
-    struct log *log = log_make(folder, &config, (int64_t)segments * SEGMENT_BYTES, NULL);
+    struct log *log = log_make(folder, &config, (int64_t)segments * SEGMENT_BYTES, nullptr);
     int64_t end = log_end_offset(log), last_ms = log_max_timestamp(log, &(int64_t){0});
     struct log_read_limits limits = {.end_offset = end, .bytes_max = 65536, .at_least_one = true};
     struct rng rng;
@@ -206,7 +206,7 @@ static void measure_compaction(const char *folder, int mib)
     double cpu = cpu_seconds();
     int64_t started_us = clock_monotonic_us();
     struct compaction *c = compaction_begin(log, &options, clock_wall_ms(), log_end_offset(log));
-    CHECK(c != NULL && compaction_map(c) == 0);
+    CHECK(c != nullptr && compaction_map(c) == 0);
     while ((more = compaction_clean(c)) > 0)
         CHECK(compaction_swap(c, log) == ERR_NONE);
     CHECK(more == 0);

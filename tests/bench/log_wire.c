@@ -202,7 +202,7 @@ struct sender {
 static void *send_pieces(void *arg)
 {
     const struct sender *s = arg;
-    int fd = accept(s->listener, NULL, NULL);
+    int fd = accept(s->listener, nullptr, nullptr);
     char byte;
     off_t at = 0;
     while (read(fd, &byte, 1) == 1) {
@@ -215,7 +215,7 @@ static void *send_pieces(void *arg)
         }
     }
     close(fd);
-    return NULL;
+    return nullptr;
 }
 
 static double fetch_plainly(const char *path, int64_t bytes)
@@ -230,7 +230,7 @@ static double fetch_plainly(const char *path, int64_t bytes)
     s.size = file.st_size;
     CHECK(bind(s.listener, (struct sockaddr *)&address, size) == 0 && listen(s.listener, 1) == 0);
     CHECK(getsockname(s.listener, (struct sockaddr *)&address, &size) == 0);
-    CHECK(pthread_create(&thread, NULL, send_pieces, &s) == 0);
+    CHECK(pthread_create(&thread, nullptr, send_pieces, &s) == 0);
     int fd = connect_to(ntohs(address.sin_port));
     int64_t started_us = clock_monotonic_us(), got = 0;
     for (; got < bytes; got += PIECE) {
@@ -239,7 +239,7 @@ static double fetch_plainly(const char *path, int64_t bytes)
     }
     double rate = (double)got / (double)(clock_monotonic_us() - started_us);
     close(fd);
-    pthread_join(thread, NULL);
+    pthread_join(thread, nullptr);
     close(s.file);
     close(s.listener);
     free(piece);

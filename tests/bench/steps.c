@@ -48,7 +48,7 @@ static void *await_all(void *arg)
         run->took_ns[i] = now_ns() - run->due_ns[i];
         sem_post(&run->room);
     }
-    return NULL;
+    return nullptr;
 }
 
 static void produce(struct run *run)
@@ -56,17 +56,17 @@ static void produce(struct run *run)
     const struct load *load = &run->load;
     pthread_t thread;
     sem_init(&run->room, 0, (unsigned)load->window);
-    pthread_create(&thread, NULL, await_all, run);
+    pthread_create(&thread, nullptr, await_all, run);
     for (int64_t i = 0, began_ns = now_ns(); i < run->batches; i++) {
         sem_wait(&run->room);
         int64_t due_ns = load->rate ? began_ns + i * load->batch * NS_PER_S / load->rate : now_ns();
         struct timespec due = {due_ns / NS_PER_S, due_ns % NS_PER_S};
         if (due_ns > now_ns())
-            clock_nanosleep(CLOCK_MONOTONIC, TIMER_ABSTIME, &due, NULL);
+            clock_nanosleep(CLOCK_MONOTONIC, TIMER_ABSTIME, &due, nullptr);
         run->due_ns[i] = due_ns;
         run->system->send(load);
     }
-    pthread_join(thread, NULL);
+    pthread_join(thread, nullptr);
 }
 
 static int by_value(const void *a, const void *b)

@@ -44,7 +44,7 @@ static bool parse(bool is_stored)
     free(imports);
     buffer_printf(&out, "%zu", schemas.count);
     vec_push(&schemas, s);
-    return s != NULL;
+    return s != nullptr;
 }
 
 static bool measure(const struct schema *s)
@@ -85,7 +85,7 @@ static bool run(struct slice command)
         buffer_append_slice(&out, schema_record_name(s, record));
         return true;
     }
-    return schema_decode(s, record, slice_equals_text(command, "check") ? NULL : &out, &why);
+    return schema_decode(s, record, slice_equals_text(command, "check") ? nullptr : &out, &why);
 }
 
 static void answer(struct slice line)
@@ -114,7 +114,7 @@ static void answer(struct slice line)
 
 int main(void)
 {
-    char *line = NULL;
+    char *line = nullptr;
     size_t capacity = 0;
     for (ssize_t size; (size = getline(&line, &capacity, stdin)) > 0;)
         answer(slice_of(line, (size_t)size - 1));

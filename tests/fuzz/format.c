@@ -16,7 +16,7 @@ static bool judged(bool good)
 static struct schema *parse(struct schema_source source)
 {
     struct schema *s = schema_parse(&source, &why);
-    judged(s != NULL);
+    judged(s != nullptr);
     return s;
 }
 
@@ -36,7 +36,7 @@ static void printing_is_stable(const struct schema *s, struct schema_source sour
     source.text = buffer_slice(&first);
     if (first.size <= SCHEMA_TEXT_MAX && !source.is_stored) {
         struct schema *again = parse(source);
-        CHECK(again != NULL);
+        CHECK(again != nullptr);
         schema_print(again, form, &second);
         CHECK(slice_equal(source.text, buffer_slice(&second)));
         schema_free(again);
@@ -49,7 +49,7 @@ static void encoded_is_valid(const struct schema *s, struct slice json)
 {
     struct buffer body = {0};
     if (judged(schema_encode(s, SLICE_NULL, json, &body, &why)))
-        CHECK(schema_decode(s, (struct schema_record){.body = buffer_slice(&body)}, NULL, &why));
+        CHECK(schema_decode(s, (struct schema_record){.body = buffer_slice(&body)}, nullptr, &why));
     buffer_deinit(&body);
 }
 
@@ -58,7 +58,7 @@ static bool has_no_key_twice(struct slice json, struct arena *arena)
 {
     struct buffer merged = {0};
     const struct json *value = format_json_read(arena, json, &why);
-    if (judged(value != NULL))
+    if (judged(value != nullptr))
         json_write(&merged, value, false);
     bool has_none = slice_equal(json, buffer_slice(&merged));
     buffer_deinit(&merged);
@@ -88,7 +88,7 @@ static void decoded_is_json(const struct schema *s, struct schema_record record)
 {
     struct buffer json = {0};
     struct arena arena = {0};
-    bool is_valid = judged(schema_decode(s, record, NULL, &why));
+    bool is_valid = judged(schema_decode(s, record, nullptr, &why));
     schema_record_name(s, record);
     if (judged(schema_decode(s, record, &json, &why))) {
         CHECK(is_valid);
@@ -108,24 +108,24 @@ void fuzz_format(enum schema_type type, struct slice input)
     struct schema_import import = {SLICE("other"), take_text(&input)};
     struct schema *other = parse((struct schema_source){.type = type, .text = import.text});
     struct schema *s = parse(source);
-    if (s == NULL) {
+    if (s == nullptr) {
         source.imports = &import;
         source.imports_count = 1;
         s = parse(source);
     }
-    if (s == NULL) {
+    if (s == nullptr) {
         source = (struct schema_source){.type = type, .text = source.text, .is_stored = true};
         s = parse(source);
     }
-    if (s != NULL) {
+    if (s != nullptr) {
         for (enum schema_form form = SCHEMA_PRINTED; form <= SCHEMA_SERIALIZED; form++)
             printing_is_stable(s, source, form);
         struct buffer meaning = {0};
         if (type == SCHEMA_AVRO)
             schema_print(s, SCHEMA_MEANING, &meaning);
         buffer_deinit(&meaning);
-        judged(schema_reads(s, other != NULL ? other : s, &(size_t){0}, &why));
-        if (type == SCHEMA_JSON && other != NULL)
+        judged(schema_reads(s, other != nullptr ? other : s, &(size_t){0}, &why));
+        if (type == SCHEMA_JSON && other != nullptr)
             judged(schema_reads_leniently(other, s, &(size_t){0}, &why));
         decoded_is_json(s, (struct schema_record){.body = input});
         encoded_is_valid(s, input);
@@ -146,6 +146,6 @@ void fuzz_format_generate(enum schema_type type, const struct fuzz_sample *sampl
     }
     struct schema *s =
         parse((struct schema_source){.type = type, .text = slice_from_text(one->schema)});
-    CHECK(s != NULL && schema_encode(s, SLICE_NULL, slice_from_text(one->json), out, &why));
+    CHECK(s != nullptr && schema_encode(s, SLICE_NULL, slice_from_text(one->json), out, &why));
     schema_free(s);
 }

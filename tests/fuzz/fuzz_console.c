@@ -12,12 +12,12 @@ enum line { PATH, QUERY, HOST, TIME, FILTER, TEXT, VALUE, LINES };
 static void check_url(struct arena *arena, const struct slice *lines)
 {
     const struct json *path = url_match(arena, "topics/{topic}/messages", lines[PATH]);
-    CHECK(path == NULL || json_get(path, "topic")->text.size < lines[PATH].size);
-    for (const struct json *q = url_query(arena, lines[QUERY])->first; q != NULL; q = q->next)
+    CHECK(path == nullptr || json_get(path, "topic")->text.size < lines[PATH].size);
+    for (const struct json *q = url_query(arena, lines[QUERY])->first; q != nullptr; q = q->next)
         CHECK(!slice_is_null(q->text) && q->key.size + q->text.size <= lines[QUERY].size);
     char *host = slice_to_text(lines[HOST]), *when = slice_to_text(lines[TIME]);
     if (guard_host_is_ours(host, "*.ours") && !guard_host_is_ours(host, ""))
-        CHECK(strcasestr(host, ".ours") != NULL);
+        CHECK(strcasestr(host, ".ours") != nullptr);
     struct range range = {0};
     if (range_read(when, 1771063200000, &range) == 0)
         CHECK(range.from.kind != POSITION_NONE || range.to.kind != POSITION_NONE);
@@ -31,12 +31,13 @@ static void check_record(struct arena *arena, const struct slice *lines)
     struct slice why = SLICE_NULL, name, value;
     struct buffer headers = {0};
     const struct json *body = json_read(arena, lines[VALUE]);
-    int count = record_json_headers(arena, body != NULL ? json_get(body, "h") : NULL, &headers);
+    int count =
+        record_json_headers(arena, body != nullptr ? json_get(body, "h") : nullptr, &headers);
     struct record r = {.value = lines[VALUE], .headers = buffer_slice(&headers)};
     struct filter *f = filter_new(arena, &in, &why);
-    CHECK((f == NULL) == (why.size > 0));
-    if (f != NULL && filter_matches(f, &r, r.value, SLICE_NULL))
-        CHECK(in.json.size == 0 || body != NULL || r.value.data[0] == 0);
+    CHECK((f == nullptr) == (why.size > 0));
+    if (f != nullptr && filter_matches(f, &r, r.value, SLICE_NULL))
+        CHECK(in.json.size == 0 || body != nullptr || r.value.data[0] == 0);
     while (count-- > 0)
         CHECK(record_header_next(&r.headers, &name, &value) == 1);
     filter_free(f);

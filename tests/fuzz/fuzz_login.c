@@ -22,7 +22,7 @@ enum kind { PLAIN, SCRAM, BEARER, TOKEN, KEY_SET, JAAS, RULES_OF_KERBEROS, SUBJE
 
 static bool has_nul(struct slice s)
 {
-    return s.size > 0 && memchr(s.data, '\0', s.size) != NULL;
+    return s.size > 0 && memchr(s.data, '\0', s.size) != nullptr;
 }
 
 /* The input has the client's two messages, separated by a zero byte. */
@@ -31,12 +31,12 @@ static void check_scram(struct slice input)
     struct scram_server s = {0};
     struct buffer out = {0};
     struct image *img = image_new();
-    const uint8_t *end = input.size > 0 ? memchr(input.data, '\0', input.size) : NULL;
-    size_t size = end != NULL ? (size_t)(end - input.data) : input.size;
+    const uint8_t *end = input.size > 0 ? memchr(input.data, '\0', input.size) : nullptr;
+    size_t size = end != nullptr ? (size_t)(end - input.data) : input.size;
     if (scram_server_begin(&s, 1, slice_of(input.data, size))) {
         CHECK(s.user.size > 0 && !has_nul(buffer_slice(&s.user)));
         scram_server_challenge(&s, img, SLICE("nonce"), &out);
-        if (end != NULL)
+        if (end != nullptr)
             CHECK(!scram_server_end(&s, slice_of(end + 1, input.size - size - 1), &out));
     }
     scram_server_deinit(&s);
@@ -51,8 +51,8 @@ static void check_token(struct slice input)
     struct buffer user = {0};
     struct token_keys *keys = token_keys_read(SLICE(KEYS));
     struct token_result r = token_check(&RULES, keys, input, 1500, &user);
-    CHECK(r.wrong != NULL || slice_equals_text(buffer_slice(&user), "alice"));
-    CHECK(r.wrong == NULL || user.size == 0);
+    CHECK(r.wrong != nullptr || slice_equals_text(buffer_slice(&user), "alice"));
+    CHECK(r.wrong == nullptr || user.size == 0);
     token_keys_free(keys);
     buffer_deinit(&user);
 }
@@ -60,9 +60,9 @@ static void check_token(struct slice input)
 static void check_subject(struct slice input)
 {
     const unsigned char *at = input.data;
-    X509_NAME *name = d2i_X509_NAME(NULL, &at, (long)input.size);
+    X509_NAME *name = d2i_X509_NAME(nullptr, &at, (long)input.size);
     struct buffer text = {0};
-    if (name != NULL)
+    if (name != nullptr)
         tls_subject_text(name, &text);
     CHECK(!has_nul(buffer_slice(&text)));
     X509_NAME_free(name);
@@ -76,11 +76,11 @@ static void check_text(enum kind kind, struct slice input)
     char *text = slice_to_text(input);
     if (kind == JAAS) {
         const char *error = jaas_read(&j, text);
-        CHECK(error != NULL || j.module != NULL);
+        CHECK(error != nullptr || j.module != nullptr);
         jaas_deinit(&j);
     } else {
         struct principal_rules *rules = principal_rules_new_kerberos(text);
-        if (rules != NULL && principal_rules_apply_kerberos(rules, "R", SLICE("ab/c@R"), &body))
+        if (rules != nullptr && principal_rules_apply_kerberos(rules, "R", SLICE("ab/c@R"), &body))
             CHECK(body.size > 0 && !has_nul(buffer_slice(&body)));
         principal_rules_free(rules);
     }
@@ -93,11 +93,11 @@ static bool frame_take(struct sasl_session *s, struct slice frame, enum error_co
 {
     struct request_header header = {.api_key = API_SASL_AUTHENTICATE};
     struct wire_reader r;
-    wire_reader_init(&r, frame, NULL);
+    wire_reader_init(&r, frame, nullptr);
     if (s->state != SASL_RAW_TOKEN && request_header_decode(&r, &header) != 0)
         return false;
     struct sasl_request asked = {header.api_key, header.api_version,
-                                 api_find(header.api_key) != NULL};
+                                 api_find(header.api_key) != nullptr};
     enum sasl_verdict verdict = sasl_admit(s, &asked);
     CHECK(verdict != SASL_REFUSE); /* an unauthenticated client is disconnected instead */
     if (verdict != SASL_SERVE)

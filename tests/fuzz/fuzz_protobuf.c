@@ -71,7 +71,7 @@ static void generate_descriptor(struct rng *rng, struct buffer *out)
         .text = slice_from_text(SAMPLES[rng_below(rng, ARRAY_COUNT(SAMPLES))].schema)};
     struct buffer text = {0};
     struct schema *s = schema_parse(&source, &text);
-    CHECK(s != NULL);
+    CHECK(s != nullptr);
     schema_print(s, SCHEMA_SERIALIZED, &text);
     CHECK(base64_decode(buffer_slice(&text), out));
     schema_free(s);

@@ -34,13 +34,14 @@ static int64_t command_apply(struct metadata *m, int64_t index, const struct buf
 static void tables_check(const struct image *img)
 {
     int uses = 0;
-    for (const struct image_schema *s = NULL;
-         (s = image_seek_row(img, TABLE_schemas, s, ROW_AFTER)) != NULL;) {
-        const struct schema_version *use = schemas_uses(img, s, SLICE_NULL, NULL);
-        CHECK(use != NULL && s->id <= schemas_subject(img, subject_prefix(use->subject)).last_id);
-        for (; use != NULL; use = schemas_uses(img, s, SLICE_NULL, use), uses++) {
+    for (const struct image_schema *s = nullptr;
+         (s = image_seek_row(img, TABLE_schemas, s, ROW_AFTER)) != nullptr;) {
+        const struct schema_version *use = schemas_uses(img, s, SLICE_NULL, nullptr);
+        CHECK(use != nullptr &&
+              s->id <= schemas_subject(img, subject_prefix(use->subject)).last_id);
+        for (; use != nullptr; use = schemas_uses(img, s, SLICE_NULL, use), uses++) {
             const struct schema_version *v = schemas_version(img, use->subject, use->version);
-            CHECK(v != NULL && v->id == s->id && v->deleted == use->deleted);
+            CHECK(v != nullptr && v->id == s->id && v->deleted == use->deleted);
         }
     }
     CHECK(uses == image_rows_count(img, TABLE_schema_versions));
@@ -68,8 +69,8 @@ static void line_run(struct registry *r, struct metadata *m, int64_t index, stru
             decision_put_registered(&d, id);
     }
     bool bare = decision_seal(&d) == 200 &&
-                memmem(request.target.data, request.target.size, "/schema", 7) != NULL;
-    CHECK(bare || json_read(&d.arena, buffer_slice(&d.out)) != NULL);
+                memmem(request.target.data, request.target.size, "/schema", 7) != nullptr;
+    CHECK(bare || json_read(&d.arena, buffer_slice(&d.out)) != nullptr);
     tables_check(d.img);
     decision_deinit(&d);
     free(method);

@@ -37,7 +37,7 @@ static void *decode(const struct api_message *kind, int16_t version, struct slic
     CHECK(err == 0 || err == -EBADMSG);
     if (err != 0) {
         free(message);
-        return NULL;
+        return nullptr;
     }
     CHECK(r.err == 0);
     return message;
@@ -57,12 +57,12 @@ static void check_message(const struct api_message *kind, int16_t version, struc
     struct arena arena, arena_again;
     struct buffer first = {0}, second = {0};
     arena_init(&arena_again, 0);
-    void *message = decode(kind, version, bytes, &arena), *again = NULL;
-    if (message == NULL)
+    void *message = decode(kind, version, bytes, &arena), *again = nullptr;
+    if (message == nullptr)
         goto out;
     encode(kind, version, message, &first);
     again = decode(kind, version, buffer_slice(&first), &arena_again);
-    CHECK(again != NULL);
+    CHECK(again != nullptr);
     encode(kind, version, again, &second);
     CHECK(slice_equal(buffer_slice(&first), buffer_slice(&second)));
 out:
@@ -89,11 +89,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     wire_store(frame, (uint64_t)api->key, 2);
     wire_store(frame + 2, (uint64_t)version, 2);
 
-    wire_reader_init(&r, slice_of(frame, size), NULL);
+    wire_reader_init(&r, slice_of(frame, size), nullptr);
     if (request_header_decode(&r, &header) == 0)
         check_message(&api->request, version, slice_of(r.at, wire_remaining(&r)));
     int32_t correlation_id;
-    wire_reader_init(&r, slice_of(frame + 4, size - 4), NULL);
+    wire_reader_init(&r, slice_of(frame + 4, size - 4), nullptr);
     if (response_header_decode(&r, api->key, version, &correlation_id) == 0)
         check_message(&api->response, version, slice_of(r.at, wire_remaining(&r)));
     free(frame);

@@ -58,7 +58,7 @@ static void generate_command(struct rng *rng, struct buffer *out)
 
 static int recode_txn(struct slice bytes, struct buffer *out)
 {
-    struct txn *t = NULL;
+    struct txn *t = nullptr;
     int err = txn_decode(SLICE("id"), bytes, &t);
     if (err == 0)
         txn_encode(t, out);
@@ -139,7 +139,7 @@ static void generate_streams_group(struct rng *rng, struct buffer *out)
     struct streams_group g;
     streams_group_init(&g);
     g.topology = streams_topology_new(&told, out);
-    CHECK(g.topology != NULL);
+    CHECK(g.topology != nullptr);
     struct streams_member *m = streams_member_add(&g, name);
     partition_set_push(&m->assigned, task_key(TASK_ACTIVE, 0), (int32_t)rng_below(rng, 9), 1);
     streams_group_encode(&g, 1, out);
@@ -153,11 +153,11 @@ static void read_greeting(struct slice bytes)
     struct transport_hello hello;
     struct transport_answer answer;
     if (hello_decode(bytes, &hello) == 0)
-        CHECK(memchr(hello.cluster_id, 0, TRANSPORT_TEXT_SIZE) != NULL &&
-              memchr(hello.address, 0, TRANSPORT_TEXT_SIZE) != NULL);
+        CHECK(memchr(hello.cluster_id, 0, TRANSPORT_TEXT_SIZE) != nullptr &&
+              memchr(hello.address, 0, TRANSPORT_TEXT_SIZE) != nullptr);
     if (answer_decode(bytes, &answer) == 0)
-        CHECK(memchr(answer.cluster_id, 0, TRANSPORT_TEXT_SIZE) != NULL &&
-              memchr(answer.leader_address, 0, TRANSPORT_TEXT_SIZE) != NULL);
+        CHECK(memchr(answer.cluster_id, 0, TRANSPORT_TEXT_SIZE) != nullptr &&
+              memchr(answer.leader_address, 0, TRANSPORT_TEXT_SIZE) != nullptr);
 }
 
 static void generate_greeting(struct rng *rng, struct buffer *out)

@@ -78,7 +78,7 @@ static void run_seed(uint64_t seed)
 static int run_file(const char *path)
 {
     FILE *file = fopen(path, "rb");
-    if (file == NULL) {
+    if (file == nullptr) {
         perror(path);
         return 1;
     }
@@ -95,10 +95,10 @@ static int run_file(const char *path)
 static int run_path(const char *path)
 {
     DIR *folder = opendir(path);
-    if (folder == NULL)
+    if (folder == nullptr)
         return run_file(path);
     int failed = 0;
-    for (struct dirent *entry; (entry = readdir(folder)) != NULL;) {
+    for (struct dirent *entry; (entry = readdir(folder)) != nullptr;) {
         char file[4096];
         if (entry->d_name[0] == '.')
             continue;
@@ -119,7 +119,7 @@ int main(int argc, char **argv)
         if (strcmp(argv[i], "--seconds") == 0 && i + 1 < argc)
             seconds = atoll(argv[++i]);
         else if (strcmp(argv[i], "--seed") == 0 && i + 1 < argc)
-            seed = strtoull(argv[++i], NULL, 10);
+            seed = strtoull(argv[++i], nullptr, 10);
         else if (run_path(argv[i]) != 0)
             return 1;
     }

@@ -75,7 +75,7 @@ static void lead(struct writer *w, int32_t epoch)
     config.log.index_interval_bytes = 1000;
     config.log.retention_ms = -1;
     CHECK(replicas_apply(w->rs, SLICE("ours"), ID, 0, &state, &config) == ERR_NONE);
-    if (w->replica == NULL)
+    if (w->replica == nullptr)
         w->replica = replicas_find(w->rs, ID, 0);
 }
 
@@ -84,7 +84,7 @@ static void send(struct writer *w, struct buffer *bytes)
     struct partition_append_result result;
     struct batch_header h;
     CHECK(batch_header_decode(buffer_slice(bytes), &h) == 0);
-    CHECK(replica_append_checked(w->replica, bytes->data, bytes->size, &h, 1, NULL, NULL,
+    CHECK(replica_append_checked(w->replica, bytes->data, bytes->size, &h, 1, nullptr, nullptr,
                                  &result) == ERR_NONE);
     buffer_clear(bytes);
 }
@@ -181,14 +181,14 @@ static int add_to_folder(const char *folder, uint64_t seed, bool plain)
     struct buffer bytes = {0};
     rng_init(&w.rng, seed);
     w.replica = replicas_find(w.rs, ID, 0);
-    if (w.replica == NULL)
+    if (w.replica == nullptr)
         lead(&w, 0);
     struct log *log = partition_log(w.replica->partition);
     int32_t epoch = log_latest_epoch(log, &(int64_t){0});
     for (int i = 0; i < PRODUCERS; i++) {
         int64_t id = 1000 + i;
         const struct producer *p = map_find(&log->producers.by_id, MAP_KEY(id));
-        if (p != NULL && p->batches_count > 0)
+        if (p != nullptr && p->batches_count > 0)
             w.sequences[i] = p->batches[p->batches_count - 1].last_sequence + 1;
     }
     write_batches(&w, epoch + 1);
@@ -221,7 +221,7 @@ static void compact_replica(void *arg, struct replica *r)
         struct compact_stats stats;
         struct compaction *c =
             compaction_begin(log, &run->options, run->now_ms, log_end_offset(log));
-        if (c == NULL)
+        if (c == nullptr)
             break;
         int more, err = compaction_map(c);
         CHECK(err == 0);
@@ -276,7 +276,7 @@ static void print_batches(struct log *log)
             break;
         uint8_t *bytes = mem_alloc((size_t)read.range.size);
         struct fs_file file = {read.range.fd};
-        CHECK(fs_real.read(NULL, file, bytes, (size_t)read.range.size, read.range.position) ==
+        CHECK(fs_real.read(nullptr, file, bytes, (size_t)read.range.size, read.range.position) ==
               read.range.size);
         struct slice batch, rest = slice_of(bytes, (size_t)read.range.size);
         struct batch_header h;
@@ -311,7 +311,7 @@ static void print_producers(struct log *log)
     FOR_EACH (item, all.items, (ptrdiff_t)all.count) {
         const struct producer *p = *item;
         const struct producer_batch *last =
-            p->batches_count > 0 ? &p->batches[p->batches_count - 1] : NULL;
+            p->batches_count > 0 ? &p->batches[p->batches_count - 1] : nullptr;
         printf("producer %" PRId64 " %d %" PRId32 " %" PRId32 " %" PRId64 "\n", p->id, p->epoch,
                last ? last->last_sequence : -1, p->coordinator_epoch, p->txn_first_offset);
     }
@@ -340,10 +340,10 @@ static void print_look_ups(struct log *log)
 static void print_replica(void *arg, struct replica *r)
 {
     const char *wanted = arg;
-    if (wanted != NULL && !slice_equals_text(r->topic, wanted))
+    if (wanted != nullptr && !slice_equals_text(r->topic, wanted))
         return;
     mutex_lock(&r->lock);
-    if (r->partition == NULL) {
+    if (r->partition == nullptr) {
         printf("offline " SLICE_FMT "-%" PRId32 "\n", SLICE_ARG(r->topic), r->index);
         mutex_unlock(&r->lock);
         return;
@@ -357,7 +357,7 @@ static void print_replica(void *arg, struct replica *r)
         printf("epoch %" PRId32 " %" PRId64 "\n", entry->epoch, entry->start_offset);
     print_batches(log);
     print_producers(log);
-    log_each_aborted(log, log_start_offset(log), log_end_offset(log), print_aborted, NULL);
+    log_each_aborted(log, log_start_offset(log), log_end_offset(log), print_aborted, nullptr);
     printf("stable %" PRId64 "\n", log_last_stable_offset(log, log_end_offset(log)));
     print_look_ups(log);
     mutex_unlock(&r->lock);
@@ -375,16 +375,17 @@ int main(int argc, char **argv)
 {
     log_set_level(LOG_LEVEL_WARN);
     if (argc == 4 && strcmp(argv[1], "write") == 0)
-        return write_folder(argv[2], strtoull(argv[3], NULL, 10));
+        return write_folder(argv[2], strtoull(argv[3], nullptr, 10));
     if (argc >= 3 && strcmp(argv[1], "print") == 0)
-        return print_folder(argv[2], argc > 3 ? argv[3] : NULL);
+        return print_folder(argv[2], argc > 3 ? argv[3] : nullptr);
     if (argc == 5 && strcmp(argv[1], "add") == 0)
-        return add_to_folder(argv[2], strtoull(argv[3], NULL, 10), strcmp(argv[4], "plain") == 0);
+        return add_to_folder(argv[2], strtoull(argv[3], nullptr, 10),
+                             strcmp(argv[4], "plain") == 0);
     if (argc == 6 && strcmp(argv[1], "compact") == 0) {
         struct compact_run run = {
-            .options = {.map_bytes_max = strtoull(argv[5], NULL, 10), .map_load_max = 0.9},
-            .now_ms = strtoll(argv[3], NULL, 10),
-            .delete_retention_ms = strtoll(argv[4], NULL, 10)};
+            .options = {.map_bytes_max = strtoull(argv[5], nullptr, 10), .map_load_max = 0.9},
+            .now_ms = strtoll(argv[3], nullptr, 10),
+            .delete_retention_ms = strtoll(argv[4], nullptr, 10)};
         return compact_folder(argv[2], run);
     }
     fprintf(stderr, "logtool write FOLDER SEED, add FOLDER SEED KIND, print FOLDER [TOPIC], "

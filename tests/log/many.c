@@ -59,8 +59,8 @@ static void append(struct replicas *rs, int32_t i, struct slice batch)
     struct batch_header h;
     uint8_t *copy = mem_alloc(batch.size);
     memcpy(copy, batch.data, batch.size);
-    CHECK(r != NULL && batch_header_decode(batch, &h) == 0);
-    CHECK(replica_append_checked(r, copy, batch.size, &h, 1, NULL, NULL, &out) == ERR_NONE);
+    CHECK(r != nullptr && batch_header_decode(batch, &h) == 0);
+    CHECK(replica_append_checked(r, copy, batch.size, &h, 1, nullptr, nullptr, &out) == ERR_NONE);
     free(copy);
     replica_unref(r);
 }
@@ -81,10 +81,10 @@ static void read_all(struct replicas *rs, int partitions, int64_t records)
         struct log_read_limits limits = {.end_offset = records, .bytes_max = 100000};
         struct log_read *read = &held[i % READS_HELD];
         uint8_t byte;
-        CHECK(r != NULL);
+        CHECK(r != nullptr);
         give_back(read);
         mutex_lock(&r->lock);
-        CHECK(r->partition != NULL);
+        CHECK(r->partition != nullptr);
         struct log *log = partition_log(r->partition);
         CHECK(log_end_offset(log) == records);
         CHECK(log_read(log, 0, &limits, read) == ERR_NONE && read->range.size > 0);
@@ -111,7 +111,7 @@ int main(int argc, char **argv)
     /* Use a folder in memory if there is one, because 20,000 new logs need 60,000 syncs. */
     snprintf(folder, sizeof(folder), "%s/millrace-many-XXXXXX",
              access("/dev/shm", W_OK) == 0 ? "/dev/shm" : "/tmp");
-    CHECK(mkdtemp(folder) != NULL);
+    CHECK(mkdtemp(folder) != nullptr);
 
     struct batch_builder b;
     struct buffer batch = {0};

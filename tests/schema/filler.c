@@ -112,5 +112,5 @@ int32_t filler_count(struct filler *f, bool nullable)
 
 void *filler_array(struct filler *f, int32_t count, size_t item_size)
 {
-    return count > 0 ? arena_need(f->arena, (size_t)count * item_size) : NULL;
+    return count > 0 ? arena_need(f->arena, (size_t)count * item_size) : nullptr;
 }

@@ -41,7 +41,7 @@ static bool read_bytes(struct sim *s, const struct replica *r, int64_t offset, i
     struct fs_file file = {read.range.fd};
     uint8_t *to = buffer_reserve(bytes, size);
     int64_t n = read.range.size;
-    if (read.range.bytes != NULL)
+    if (read.range.bytes != nullptr)
         memcpy(to, read.range.bytes, size);
     else
         n = fs->read(fs->arg, file, to, size, read.range.position);
@@ -188,7 +188,7 @@ static void check_removal(struct sim *s, const struct image_partition *old,
     if (removed == 0 || copies == p->replicas_count)
         return;
     int64_t min_isr = topic_config_number(s->img, image_find_topic(s->img, SLICE(TOPIC)),
-                                          "min.insync.replicas", NULL);
+                                          "min.insync.replicas", nullptr);
     /* A join and the end are two changes. The same entry may tell of a failed disk after them. */
     int in_sync = p->isr_count;
     FOR_EACH (id, p->offline, p->offline_count)
@@ -204,7 +204,7 @@ static void check_removal(struct sim *s, const struct image_partition *old,
 static void check_change(struct sim *s, int index, const struct image_partition *old)
 {
     const struct image_partition *p = committed_partition(s, index);
-    if (old == NULL || p == NULL || old == p || old->partition_epoch == p->partition_epoch)
+    if (old == nullptr || p == nullptr || old == p || old->partition_epoch == p->partition_epoch)
         return;
     if (p->leader_epoch < old->leader_epoch || p->partition_epoch < old->partition_epoch)
         fail(s, "epochs go back to %d/%d", p->leader_epoch, p->partition_epoch);
@@ -238,12 +238,12 @@ void check_image(struct sim *s, const struct image *before)
 struct replica *leading_replica(struct sim *s, int index)
 {
     const struct image_partition *p = committed_partition(s, index);
-    if (p == NULL || p->leader < 0 || !s->nodes[p->leader].up)
-        return NULL;
+    if (p == nullptr || p->leader < 0 || !s->nodes[p->leader].up)
+        return nullptr;
     struct replica *r = &s->nodes[p->leader].replicas[index];
     bool leads = !r->offline && partition_role(r->partition) == PARTITION_LEADER &&
                  partition_leader_epoch(r->partition) == p->leader_epoch;
-    return leads && partition_watermark_is_known(r->partition) ? r : NULL;
+    return leads && partition_watermark_is_known(r->partition) ? r : nullptr;
 }
 
 /* The leader of the committed epoch serves a high watermark that never goes back. Deleted records
@@ -252,7 +252,7 @@ void check_always(struct sim *s, int index)
 {
     const struct replica *r = leading_replica(s, index);
     struct promises *promises = &s->promises[index];
-    if (r == NULL || s->nodes[r->node].paused)
+    if (r == nullptr || s->nodes[r->node].paused)
         return;
     int64_t watermark = partition_high_watermark(r->partition);
     if (watermark < promises->served_watermark)
@@ -322,7 +322,7 @@ static void check_complete(struct sim *s, int index, const struct copy *c, int n
 {
     const struct image_partition *p = committed_partition(s, index);
     const int64_t *truth = s->promises[index].truth.items;
-    if (p == NULL || !node_registered(s, n, s->img) || !partition_is_sure_of(p, n))
+    if (p == nullptr || !node_registered(s, n, s->img) || !partition_is_sure_of(p, n))
         return;
     for (int64_t i = c->start; i < (int64_t)s->promises[index].truth.count; i++) {
         if (truth[i] < 0)
@@ -350,7 +350,7 @@ void check_replicas(struct sim *s, int index)
         check_listed_epochs(s, &copies[n], r);
         check_complete(s, index, &copies[n], n);
         for (int b = 0; b < n; b++)
-            if (copies[b].ids != NULL)
+            if (copies[b].ids != nullptr)
                 check_equal(s, copies, n, b);
     }
     for (int n = 0; n < s->plan.nodes; n++)
@@ -369,13 +369,13 @@ static bool ill(struct sim *s, const char *what)
 static bool partition_is_healthy(struct sim *s, int index)
 {
     const struct image_partition *p = committed_partition(s, index);
-    if (p == NULL || p->leader < 0 || p->isr_count != REPLICAS)
+    if (p == nullptr || p->leader < 0 || p->isr_count != REPLICAS)
         return ill(s, "isr");
     if (p->replicas_count != REPLICAS)
         return ill(s, "the partition still moves");
     if (s->now_ms - s->promises[index].acked_ms > 500)
         return ill(s, "nothing acknowledged");
-    return leading_replica(s, index) != NULL || ill(s, "leader");
+    return leading_replica(s, index) != nullptr || ill(s, "leader");
 }
 
 bool is_healthy(struct sim *s)
@@ -397,7 +397,7 @@ bool is_healthy(struct sim *s)
             return ill(s, "a client's transactions do not end");
     for (int n = 0; n < s->plan.nodes; n++) {
         const struct image_broker *b = image_find_broker(s->img, n);
-        if (!s->nodes[n].up || b == NULL || b->fenced)
+        if (!s->nodes[n].up || b == nullptr || b->fenced)
             return ill(s, "a node is missing");
     }
     return true;

@@ -21,7 +21,7 @@ static uint64_t seed_now;
 
 bool sync_is_left_out(const char *place)
 {
-    return sync_left_out != NULL && strcmp(place, sync_left_out) == 0;
+    return sync_left_out != nullptr && strcmp(place, sync_left_out) == 0;
 }
 
 static void print_failed(uint64_t seed, const char *failure)
@@ -60,7 +60,7 @@ static void watch_death(void)
 {
     signal(SIGABRT, aborted);
     signal(SIGVTALRM, aborted);
-    if (__sanitizer_set_death_callback != NULL) {
+    if (__sanitizer_set_death_callback != nullptr) {
         __sanitizer_set_death_callback(sanitizer_died);
         return;
     }
@@ -75,7 +75,7 @@ static bool run_one(uint64_t seed, int64_t counters[COUNTERS_MAX])
     struct itimerval limit = {.it_value = {.tv_sec = SEED_S}};
     seed_now = seed;
     journal_begin();
-    setitimer(ITIMER_VIRTUAL, &limit, NULL);
+    setitimer(ITIMER_VIRTUAL, &limit, nullptr);
     if (simulation->run(seed, counters, failure))
         return true;
     print_failed(seed, failure);
@@ -120,7 +120,7 @@ static int search(uint64_t try_first, uint64_t first, uint64_t count)
 /* The first seed comes from the current time, so that every run tries new seeds. */
 static uint64_t fresh_seed(void)
 {
-    return (uint64_t)time(NULL) * 1000;
+    return (uint64_t)time(nullptr) * 1000;
 }
 
 static int usage(void)
@@ -149,15 +149,15 @@ int cli_main(const struct simulation *s, int argc, char **argv)
             sync_left_out = argv[++i];
             mutant_active = -1;
         } else if (strcmp(argv[i], "--try") == 0 && i + 1 < argc) {
-            try_first = strtoull(argv[++i], NULL, 10);
+            try_first = strtoull(argv[++i], nullptr, 10);
         } else if (strcmp(argv[i], "--trace") == 0) {
             trace_enabled = true;
         } else if (strcmp(argv[i], "--seeds") == 0 && i + 2 < argc) {
-            first = strtoull(argv[++i], NULL, 10);
-            count = strtoull(argv[++i], NULL, 10);
+            first = strtoull(argv[++i], nullptr, 10);
+            count = strtoull(argv[++i], nullptr, 10);
         } else if (strcmp(argv[i], "--fresh") == 0 && i + 1 < argc) {
             first = fresh_seed();
-            count = strtoull(argv[++i], NULL, 10);
+            count = strtoull(argv[++i], nullptr, 10);
             printf("%s --seeds %llu %llu\n", program, (unsigned long long)first,
                    (unsigned long long)count);
         } else {
@@ -167,7 +167,7 @@ int cli_main(const struct simulation *s, int argc, char **argv)
     if (count == 0)
         return usage();
     watch_death();
-    setvbuf(stdout, NULL, _IOLBF, 0);
+    setvbuf(stdout, nullptr, _IOLBF, 0);
     log_set_level(getenv("SIM_LOG") ? LOG_LEVEL_INFO : LOG_LEVEL_OFF);
     return mutant_active ? search(try_first, first, count) : run(first, count);
 }

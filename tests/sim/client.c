@@ -245,7 +245,7 @@ void client_step(struct sim *s)
 {
     for (int i = 0; i < s->plan.partitions; i++) {
         const struct image_partition *p = committed_partition(s, i);
-        if (p != NULL && p->leader >= 0 && rng_below(&s->load, 25) == 0)
+        if (p != nullptr && p->leader >= 0 && rng_below(&s->load, 25) == 0)
             s->promises[i].believed_leader = p->leader;
     }
     if (s->now_ms % 4 == 0) {

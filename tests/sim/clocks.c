@@ -34,7 +34,7 @@ struct age node_age(struct sim *s, int n)
 /* The first broker of a new cluster is a majority by itself. */
 static bool may_be_wrong(const struct sim *s)
 {
-    return s->plan.every_ms[FAULT_CLOCK] > 0 && s->img != NULL &&
+    return s->plan.every_ms[FAULT_CLOCK] > 0 && s->img != nullptr &&
            s->img->brokers_count == s->plan.nodes;
 }
 

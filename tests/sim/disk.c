@@ -32,7 +32,7 @@ static int find(struct disk *d, const char *path)
 {
     for (size_t i = 0; i < d->files.count; i++) {
         const char *name = d->files.items[i]->name.path;
-        if (name != NULL && strcmp(name, path) == 0)
+        if (name != nullptr && strcmp(name, path) == 0)
             return (int)i;
     }
     return -1;
@@ -42,7 +42,7 @@ static int find(struct disk *d, const char *path)
 static int find_free(const struct disk *d)
 {
     for (size_t i = 0; i < d->files.count; i++)
-        if (d->files.items[i]->name.path == NULL && d->files.items[i]->users == 0 &&
+        if (d->files.items[i]->name.path == nullptr && d->files.items[i]->users == 0 &&
             d->files.items[i]->name.changed_at == 0)
             return (int)i;
     return -1;
@@ -54,8 +54,8 @@ static void name_change(struct disk *d, struct file *f, const char *path)
     char folder[FS_PATH_MAX];
     name_will_change(&f->name, ++d->changes);
     free(f->name.path);
-    f->name.path = NULL;
-    if (path != NULL) {
+    f->name.path = nullptr;
+    if (path != nullptr) {
         fs_folder_of(path, folder);
         int parent = find(d, folder);
         f->name.parent = parent >= 0 ? d->files.items[parent]->name.id : 0;
@@ -146,7 +146,7 @@ struct disk *disk_copy(const struct disk *d)
 {
     struct disk *copy = disk_new();
     FOR_EACH (f, d->files.items, (ptrdiff_t)d->files.count) {
-        if ((*f)->name.path == NULL && (*f)->name.changed_at == 0)
+        if ((*f)->name.path == nullptr && (*f)->name.changed_at == 0)
             continue;
         int i = add_nameless(copy, (*f)->folder);
         name_copy(&copy->files.items[i]->name, &(*f)->name);
@@ -159,7 +159,7 @@ struct disk *disk_copy(const struct disk *d)
 static bool is_in(const struct file *f, const char *folder)
 {
     size_t size = strlen(folder);
-    return f->name.path != NULL && strncmp(f->name.path, folder, size) == 0 &&
+    return f->name.path != nullptr && strncmp(f->name.path, folder, size) == 0 &&
            (f->name.path[size] == 0 || f->name.path[size] == '/');
 }
 
@@ -168,7 +168,7 @@ void disk_settle_names(struct disk *d)
     char folder[FS_PATH_MAX];
     FOR_EACH (f, d->files.items, (ptrdiff_t)d->files.count) {
         name_settle(&(*f)->name);
-        if ((*f)->name.path == NULL)
+        if ((*f)->name.path == nullptr)
             continue;
         fs_folder_of((*f)->name.path, folder); /* a file may have been put back before its folder */
         int parent = find(d, folder);
@@ -180,7 +180,7 @@ void disk_put_back(struct disk *d, const struct disk *copy, const char *folder)
 {
     FOR_EACH (f, d->files.items, (ptrdiff_t)d->files.count)
         if (is_in(*f, folder))
-            name_change(d, *f, NULL);
+            name_change(d, *f, nullptr);
     FOR_EACH (f, copy->files.items, (ptrdiff_t)copy->files.count) {
         if (!is_in(*f, folder))
             continue;
@@ -316,7 +316,7 @@ static int disk_remove(void *arg, const char *path)
     int err = step(d);
     if (err != 0)
         return err;
-    name_change(d, d->files.items[i], NULL);
+    name_change(d, d->files.items[i], nullptr);
     return 0;
 }
 
@@ -332,12 +332,12 @@ static int disk_rename(void *arg, const char *from, const char *to)
         return err;
     int old = find(d, to);
     if (old >= 0) {
-        name_change(d, d->files.items[old], NULL);
+        name_change(d, d->files.items[old], nullptr);
         d->changes--; /* both happen at once */
     }
     for (size_t k = 0; k < d->files.count; k++) {
         char **path = &d->files.items[k]->name.path, text[FS_PATH_MAX];
-        if (*path == NULL || strncmp(*path, from, size) != 0 || (*path)[size] != '/')
+        if (*path == nullptr || strncmp(*path, from, size) != 0 || (*path)[size] != '/')
             continue;
         snprintf(text, sizeof(text), "%s%s", to, *path + size);
         free(*path);
@@ -387,8 +387,8 @@ static int disk_list(void *arg, const char *path, int (*each)(void *each_arg, co
     int rc = find(d, path) < 0 ? -ENOENT : meet_error(d, true);
     for (size_t i = 0; i < d->files.count; i++) {
         const char *name = d->files.items[i]->name.path;
-        if (name != NULL && strncmp(name, path, size) == 0 && name[size] == '/' &&
-            strchr(name + size + 1, '/') == NULL)
+        if (name != nullptr && strncmp(name, path, size) == 0 && name[size] == '/' &&
+            strchr(name + size + 1, '/') == nullptr)
             vec_push(&names, mem_strdup(name + size + 1));
     }
     if (names.count > 0)
@@ -412,13 +412,13 @@ static int64_t disk_free_bytes(void *arg, const char *path)
 struct disk *disk_new(void)
 {
     struct disk *d = mem_zalloc(sizeof(*d));
-    d->keeps_names = getenv("SIM_KEEP_NAMES") != NULL;
+    d->keeps_names = getenv("SIM_KEEP_NAMES") != nullptr;
     return d;
 }
 
 void disk_free(struct disk *d)
 {
-    if (d == NULL)
+    if (d == nullptr)
         return;
     for (size_t i = 0; i < d->files.count; i++) {
         struct file *f = d->files.items[i];
@@ -519,7 +519,7 @@ static void keep_some_sectors(struct file *f, struct rng *rng)
 {
     enum { SECTOR = 64 };
     size_t size = MIN(f->now.size, f->synced.size);
-    if (f->deaf || f->name.path == NULL || strstr(f->name.path, JOURNAL_FILE) == NULL)
+    if (f->deaf || f->name.path == nullptr || strstr(f->name.path, JOURNAL_FILE) == nullptr)
         return;
     for (size_t at = 0; at < size; at += SECTOR) {
         size_t n = MIN(size - at, (size_t)SECTOR);

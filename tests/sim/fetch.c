@@ -33,7 +33,7 @@ static void copy_range(struct node *node, const struct file_range *range, struct
     struct fs_file file = {range->fd};
     uint8_t *to = buffer_reserve(out, (size_t)range->size);
     int64_t n = range->size;
-    if (range->bytes != NULL)
+    if (range->bytes != nullptr)
         memcpy(to, range->bytes, (size_t)n);
     else
         n = node->fs.read(node->fs.arg, file, to, (size_t)n, range->position);
@@ -64,9 +64,9 @@ struct message *fetch_answer(struct sim *s, struct replica *r, const struct mess
     struct log_read_limits limits = {.bytes_max = s->healing ? FETCH_BYTES_HEALING : FETCH_BYTES,
                                      .at_least_one = true,
                                      .memory_max = FETCH_BYTES,
-                                     .tells_end = stream != NULL};
-    int64_t offset = stream != NULL ? stream->offset : m->fetch.fetch_offset;
-    int32_t epoch = stream != NULL ? stream->epoch : m->fetch.last_fetched_epoch;
+                                     .tells_end = stream != nullptr};
+    int64_t offset = stream != nullptr ? stream->offset : m->fetch.fetch_offset;
+    int32_t epoch = stream != nullptr ? stream->epoch : m->fetch.last_fetched_epoch;
     if (m->fetch.pauses)
         limits.bytes_max = -1;
     enum error_code err = partition_check_leader(p, m->fetch.leader_epoch);
@@ -91,7 +91,7 @@ struct message *fetch_answer(struct sim *s, struct replica *r, const struct mess
                                        .log_start_offset = log_start_offset(partition_log(p)),
                                        .diverging_epoch = diverging ? read.diverging_epoch : -1,
                                        .diverging_end_offset = read.diverging_end_offset,
-                                       .streamed = stream != NULL,
+                                       .streamed = stream != nullptr,
                                        .from_offset = offset};
     answer->end = answer->bytes.size > 0 ? read.end : (struct read_end){offset, epoch};
     return answer;

@@ -80,7 +80,7 @@ static int entry_found(void *arg, const char *name)
     const struct fs *fs = &w->s->nodes[run.victim].fs;
     char path[PATH_SIZE];
     CHECK(snprintf(path, sizeof(path), "%s/%s", w->folder, name) < PATH_SIZE - 16);
-    if (strstr(name, ".deleted") != NULL)
+    if (strstr(name, ".deleted") != nullptr)
         return 0; /* every start removes these unread */
     if (strncmp(name, TOPIC "-", 2) == 0) {
         struct walk below = {w->s, path, w->kinds, ""};
@@ -90,7 +90,7 @@ static int entry_found(void *arg, const char *name)
         return 0;
     }
     kind_note(w, path, "", false);
-    if (strstr(name, ".log") != NULL)
+    if (strstr(name, ".log") != nullptr)
         strcpy(w->newest, path);
     return 0;
 }
@@ -142,7 +142,7 @@ static void folder_damage(struct node *node, const char *path)
 static int is_mark(void *arg, const char *name)
 {
     (void)arg;
-    return strstr(name, LOG_MARK_SUFFIX) != NULL;
+    return strstr(name, LOG_MARK_SUFFIX) != nullptr;
 }
 
 static void marks_note(const struct sim *s, const struct fs *fs)
@@ -150,7 +150,7 @@ static void marks_note(const struct sim *s, const struct fs *fs)
     for (int i = 0; i < s->plan.partitions; i++) {
         char path[PATH_SIZE];
         snprintf(path, sizeof(path), FOLDER_PATH "/" TOPIC "-%d", i);
-        run.marked[i] = fs->list(fs->arg, path, is_mark, NULL) > 0;
+        run.marked[i] = fs->list(fs->arg, path, is_mark, nullptr) > 0;
     }
 }
 
@@ -181,7 +181,7 @@ static void damage(struct sim *s)
     trace(s, "node %d: damage %d to %s", run.victim, run.damage, kind->path);
     FOR_EACH (r, node->replicas, s->plan.partitions)
         r->before = disk_new(); /* its log may fail to open; nothing is ever put back */
-    if (strstr(kind->path, JOURNAL_FILE) != NULL && run.damage != FLIPPED)
+    if (strstr(kind->path, JOURNAL_FILE) != nullptr && run.damage != FLIPPED)
         marks_note(s, &node->fs);
     if (kind->folder)
         folder_damage(node, kind->path);
@@ -265,7 +265,7 @@ static bool step(struct sim *s)
     struct node *victim = &s->nodes[run.victim];
     if (victim->up)
         marks_check(s);
-    if (run.phase == FIRST_LOAD && s->now_ms >= COPY_MS && committed_topic(s) != NULL) {
+    if (run.phase == FIRST_LOAD && s->now_ms >= COPY_MS && committed_topic(s) != nullptr) {
         stop(s, run.victim);
         next_phase(s);
     } else if (run.phase == COPYING && !victim->up) {

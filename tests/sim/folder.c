@@ -108,11 +108,11 @@ struct folder *folder_open(const struct fs *fs, int32_t node_id, bool trust, int
     struct replicas *rs;
     now_ms = wall_ms;
     if (fs->make_dir(fs->arg, path) != 0 || replicas_open(&options, fs, &rs) != ERR_NONE)
-        return NULL;
+        return nullptr;
     rs->dirs[0].clean = rs->dirs[0].clean || trust;
     CHECK(loading_run(rs->loading));
     loading_free(rs->loading);
-    rs->loading = NULL;
+    rs->loading = nullptr;
     struct folder *f = mem_zalloc(sizeof(*f));
     f->replicas = rs;
     return f;
@@ -120,7 +120,7 @@ struct folder *folder_open(const struct fs *fs, int32_t node_id, bool trust, int
 
 void folder_free(struct folder *f)
 {
-    if (f == NULL)
+    if (f == nullptr)
         return;
     f->replicas->dirs[0].clean = false; /* otherwise the clean marker would be written again */
     replicas_close(f->replicas);
@@ -152,7 +152,7 @@ static struct replica_entry *find(const struct folder *f, const struct folder_re
 
 bool folder_has(const struct folder *f, const struct folder_replica *which)
 {
-    return find(f, which) != NULL;
+    return find(f, which) != nullptr;
 }
 
 static enum folder_fate fate_of(void *arg, struct uuid topic_id, int32_t index)
@@ -189,8 +189,8 @@ enum error_code folder_get(struct folder *f, const struct folder_replica *which,
     struct replica_entry *e = find(f, which);
     enum error_code err = ERR_NONE;
     now_ms = wall_ms;
-    *out = NULL;
-    if (e == NULL) {
+    *out = nullptr;
+    if (e == nullptr) {
         e = replica_entry_new(rs, 0, which->topic, which->topic_id, which->index);
         err = replica_open_log(e, which->config);
         if (err != ERR_NONE) {
@@ -201,7 +201,7 @@ enum error_code folder_get(struct folder *f, const struct folder_replica *which,
         rs->dirs[0].replicas_count++;
     }
     *out = e->base.partition;
-    return *out != NULL ? ERR_NONE : ERR_KAFKA_STORAGE_ERROR;
+    return *out != nullptr ? ERR_NONE : ERR_KAFKA_STORAGE_ERROR;
 }
 
 enum error_code folder_retry(struct folder *f, const struct folder_replica *which,
@@ -209,7 +209,7 @@ enum error_code folder_retry(struct folder *f, const struct folder_replica *whic
                              struct partition **out)
 {
     struct replica_entry *e = find(f, which);
-    if (e == NULL)
+    if (e == nullptr)
         return folder_get(f, which, wall_ms, out);
     now_ms = wall_ms;
     mutex_lock(&e->base.lock);
@@ -223,13 +223,13 @@ enum error_code folder_retry(struct folder *f, const struct folder_replica *whic
 bool folder_is_damaged(const struct folder *f, const struct folder_replica *which)
 {
     const struct replica_entry *e = find(f, which);
-    return e != NULL && replica_is_damaged(e);
+    return e != nullptr && replica_is_damaged(e);
 }
 
 bool folder_awaits_doubt(const struct folder *f, const struct folder_replica *which)
 {
     const struct replica_entry *e = find(f, which);
-    return e != NULL && e->state == REPLICA_MISSING; /* after an error it needs a restart */
+    return e != nullptr && e->state == REPLICA_MISSING; /* after an error it needs a restart */
 }
 
 static bool is_intact(const struct log *log, struct segment *seg)
@@ -248,7 +248,7 @@ static bool is_intact(const struct log *log, struct segment *seg)
 void folder_scrub(struct folder *f, const struct folder_replica *which, bool all)
 {
     struct replica_entry *e = find(f, which);
-    if (e->base.partition == NULL)
+    if (e->base.partition == nullptr)
         return;
     const struct log *log = partition_log(e->base.partition);
     if (!all && !log->doubted)
@@ -263,14 +263,14 @@ void folder_scrub(struct folder *f, const struct folder_replica *which, bool all
 void folder_take_offline(struct folder *f, const struct folder_replica *which)
 {
     struct replica_entry *e = find(f, which);
-    if (e != NULL && e->base.partition != NULL)
+    if (e != nullptr && e->base.partition != nullptr)
         replica_close_log(e, REPLICA_FAILED);
 }
 
 bool folder_remove(struct folder *f, const struct folder_replica *which)
 {
     struct replica_entry *e = find(f, which);
-    return e == NULL || replica_remove(e);
+    return e == nullptr || replica_remove(e);
 }
 
 void folder_checkpoint(struct folder *f)

@@ -50,11 +50,11 @@ void commit_take(struct sim *s, int n, const struct message *m)
     int32_t slot = image_slot_of(SLICE(GROUP));
     if (m->id != s->commit_id)
         return;
-    if (node->wired == NULL || node->wired->slots[slot].node_id != n) {
+    if (node->wired == nullptr || node->wired->slots[slot].node_id != n) {
         commit_answer(s, n, m->id, ERR_NOT_COORDINATOR);
         return;
     }
-    if (image_find_topic(node->wired, SLICE(TOPIC)) == NULL) {
+    if (image_find_topic(node->wired, SLICE(TOPIC)) == nullptr) {
         commit_answer(s, n, m->id, ERR_UNKNOWN_TOPIC_OR_PARTITION);
         return;
     }
@@ -103,11 +103,12 @@ void group_expire(struct sim *s, int n)
 {
     struct node *node = &s->nodes[n];
     int32_t slot = image_slot_of(SLICE(GROUP));
-    if (node->wired == NULL || node->wired->slots[slot].node_id != n || node->committed.offset < 0)
+    if (node->wired == nullptr || node->wired->slots[slot].node_id != n ||
+        node->committed.offset < 0)
         return;
     struct group_offset_age age = {SLICE(TOPIC), node->committed.time_ms, -1};
     struct age now = node_age(s, n);
-    if (!now.expires || !group_offset_expired(NULL, 0, &age, now.ms, RETENTION_MS))
+    if (!now.expires || !group_offset_expired(nullptr, 0, &age, now.ms, RETENTION_MS))
         return;
     struct command_partition row = {SLICE(TOPIC), 0};
     struct delete_offsets c = {slot, node->wired->slots[slot].epoch, SLICE(GROUP), &row, 1};

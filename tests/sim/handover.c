@@ -21,7 +21,7 @@ static const struct partition *sound_replica(const struct sim *s, int n, int ind
                  image_broker_here(s->img, n) && !s->nodes[n].replicas[index].offline;
     if (sound && broker_is_demoted(s->img, n))
         sound = s->plan.one_harm && !image_find_broker(s->img, n)->demotion.fails_over;
-    return sound ? s->nodes[n].replicas[index].partition : NULL;
+    return sound ? s->nodes[n].replicas[index].partition : nullptr;
 }
 
 void check_handover(struct sim *s, int index, const struct image_partition *old)
@@ -29,7 +29,7 @@ void check_handover(struct sim *s, int index, const struct image_partition *old)
     const struct image_partition *p = committed_partition(s, index);
     const struct partition *from = sound_replica(s, old->leader, index);
     const struct partition *to = sound_replica(s, p->leader, index);
-    if (from == NULL || to == NULL || from == to || from->role != PARTITION_LEADER ||
+    if (from == nullptr || to == nullptr || from == to || from->role != PARTITION_LEADER ||
         from->state.leader_epoch != old->leader_epoch)
         return;
     if (ids_contain(p->offline, p->offline_count, old->leader))

@@ -37,8 +37,8 @@ struct victim {
  * since. */
 static int64_t recovery_point(const struct victim *v, const char *line)
 {
-    char path[96], *text = NULL;
-    int64_t noted = strtoll(line, NULL, 10), truncated_to = INT64_MAX;
+    char path[96], *text = nullptr;
+    int64_t noted = strtoll(line, nullptr, 10), truncated_to = INT64_MAX;
     snprintf(path, sizeof(path), "%s/truncation-checkpoint", v->path);
     if (fs_read_text(v->fs, path, &text, TEXT_BYTES_MAX) == 0)
         CHECK(sscanf(text, "0\n%" SCNd64, &truncated_to) == 1);
@@ -54,9 +54,9 @@ static char *line_of(const struct fs *fs, const char *file, const char *topic, i
     snprintf(path, sizeof(path), FOLDER_PATH "/%s", file);
     int size = snprintf(key, sizeof(key), "\n%s %d%s ", topic, index, ending);
     if (fs_read_text(fs, path, &text, TEXT_BYTES_MAX) != 0)
-        return NULL;
+        return nullptr;
     const char *at = strstr(text, key);
-    char *value = at != NULL ? mem_strdup(at + size) : NULL;
+    char *value = at != nullptr ? mem_strdup(at + size) : nullptr;
     free(text);
     return value;
 }
@@ -150,7 +150,7 @@ static const char *lose_first_segment(struct victim *v)
 {
     if (v->segments.count < 2 || v->spots.items[0].segment != v->first_offset ||
         v->segments.items[0] != v->first_offset)
-        return NULL;
+        return nullptr;
     segment_remove(v, v->segments.items[0]);
     return "its first segment";
 }
@@ -210,10 +210,10 @@ const char *harm(const struct fs *fs, const char *topic, int index, bool crashed
     struct victim v = {.fs = fs};
     char *recovery = line_of(fs, RECOVERY_POINTS, topic, index, "");
     char *made = line_of(fs, ".millrace-checkpoint-ids", topic, index, " log");
-    const char *done = NULL;
+    const char *done = nullptr;
     snprintf(v.path, sizeof(v.path), FOLDER_PATH "/%s-%d", topic, index);
-    v.recovery_point = recovery != NULL && made != NULL ? recovery_point(&v, recovery) : 0;
-    if (made == NULL || sscanf(made, "%*d:%" SCNd64, &v.first_offset) != 1)
+    v.recovery_point = recovery != nullptr && made != nullptr ? recovery_point(&v, recovery) : 0;
+    if (made == nullptr || sscanf(made, "%*d:%" SCNd64, &v.first_offset) != 1)
         v.first_offset = -1;
     v.unnoticed = crashed && rng_below(rng, 2) == 0;
     if (v.recovery_point > 0 || v.unnoticed)
@@ -237,8 +237,8 @@ void harm_forget_checkpoint(const struct fs *fs, const char *topic, int index)
     if (fs_read_text(fs, path, &text, TEXT_BYTES_MAX) != 0)
         return;
     char *line = strstr(text, key);
-    char *next = line != NULL ? strchr(line + 1, '\n') : NULL;
-    if (next != NULL)
+    char *next = line != nullptr ? strchr(line + 1, '\n') : nullptr;
+    if (next != nullptr)
         memmove(line, next, strlen(next) + 1);
     CHECK(fs_write_text(fs, path, text) == 0);
     free(text);

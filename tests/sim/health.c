@@ -125,7 +125,7 @@ static void measure(struct sim *s, int n, struct message *m)
                                .folders_count = 1,
                                .links = m->links,
                                .log_index = node->applied_index,
-                               .roles_index = node->wired != NULL ? node->wired->index : -1,
+                               .roles_index = node->wired != nullptr ? node->wired->index : -1,
                                .committed_index = s->index,
                                .recall = node->recall};
     for (int peer = 0; peer < s->plan.nodes && !s->healing; peer++) {

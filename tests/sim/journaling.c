@@ -29,12 +29,12 @@ void journaling_offer(struct sim *s, struct replica *r, struct log_flush *flush)
 {
     struct node *node = &s->nodes[r->node];
     struct log *log = partition_log(r->partition);
-    if ((s->seed % 4 == 0 && s->plan.script == NULL) || log_unflushed_bytes(log) == 0 ||
+    if ((s->seed % 4 == 0 && s->plan.script == nullptr) || log_unflushed_bytes(log) == 0 ||
         log_is_failed(log))
         return;
-    if (node->journaling == NULL)
+    if (node->journaling == nullptr)
         begin(s, node);
-    if (node->journaling == NULL || journal_is_broken(node->journaling->journal))
+    if (node->journaling == nullptr || journal_is_broken(node->journaling->journal))
         return;
     log_join_journal(log, journal_new_mark(node->journaling->journal));
     log_offer_flush(log, flush);
@@ -45,7 +45,7 @@ int journaling_sync(struct sim *s, struct replica *r, struct log_flush *flush)
     struct journaling *j = s->nodes[r->node].journaling;
     bool large = (s->now_ms + r->index) % 16 == 0; /* such a flush passes the journal by */
     int names_error = 0;
-    bool committed = j != NULL && !large && journal_add(j->journal, flush) &&
+    bool committed = j != nullptr && !large && journal_add(j->journal, flush) &&
                      journal_commit(j->journal, s->now_ms, &names_error) == 0;
     if (names_error != 0)
         return names_error;
@@ -66,7 +66,7 @@ void journaling_step(struct sim *s, int n)
 {
     struct node *node = &s->nodes[n];
     struct journaling *j = node->journaling;
-    if (j == NULL)
+    if (j == nullptr)
         return;
     struct replica *any = &node->replicas[s->now_ms % s->plan.partitions];
     if (s->now_ms % 173 == 0 && !any->offline) /* as before a compaction */
@@ -82,35 +82,35 @@ void journaling_step(struct sim *s, int n)
     drain_end(j);
     s->seen.drains++;
     FOR_EACH (r, node->replicas, s->plan.partitions)
-        if (r->partition != NULL)
+        if (r->partition != nullptr)
             log_check_journaled(partition_log(r->partition));
 }
 
 bool journaling_close(struct node *node)
 {
     struct journaling *j = node->journaling;
-    if (j != NULL && j->drain_ends_ms != 0)
+    if (j != nullptr && j->drain_ends_ms != 0)
         drain_end(j);
-    return j == NULL || journal_close(j->journal) == 0;
+    return j == nullptr || journal_close(j->journal) == 0;
 }
 
 void journaling_free(struct node *node)
 {
-    if (node->journaling == NULL)
+    if (node->journaling == nullptr)
         return;
     drain_drop(&node->journaling->drain);
     journal_free(node->journaling->journal);
     free(node->journaling);
-    node->journaling = NULL;
+    node->journaling = nullptr;
 }
 
 void journaling_note(const struct sim *s, const struct node *node, int64_t flushed[PARTITIONS_MAX])
 {
     for (int i = 0; i < PARTITIONS_MAX; i++) {
         const struct replica *r = &node->replicas[i];
-        const struct log *log = r->partition != NULL ? partition_log(r->partition) : NULL;
-        bool known = i < s->plan.partitions && node->journaling != NULL && log != NULL &&
-                     !log_is_interrupted(log) && r->before == NULL;
+        const struct log *log = r->partition != nullptr ? partition_log(r->partition) : nullptr;
+        bool known = i < s->plan.partitions && node->journaling != nullptr && log != nullptr &&
+                     !log_is_interrupted(log) && r->before == nullptr;
         /* A log that starts over may have failed half way. */
         known =
             known && log_size_bytes(log) > 0 && log_flushed_end_offset(log) <= log_end_offset(log);
@@ -149,7 +149,7 @@ static int64_t noted_id(const struct fs *fs)
     if (fs_read_text(fs, FOLDER_PATH "/meta.properties", &text, 4096) != 0)
         return 0;
     const char *at = strstr(text, key);
-    int64_t id = at != NULL ? strtoll(at + strlen(key), NULL, 10) : 0;
+    int64_t id = at != nullptr ? strtoll(at + strlen(key), nullptr, 10) : 0;
     free(text);
     return id;
 }

@@ -15,13 +15,13 @@ struct all {
 
 static const char *leaf_of(const char *path)
 {
-    const char *slash = path != NULL ? strrchr(path, '/') : NULL;
-    return slash != NULL ? slash + 1 : path;
+    const char *slash = path != nullptr ? strrchr(path, '/') : nullptr;
+    return slash != nullptr ? slash + 1 : path;
 }
 
 static char *copy_of(const char *text)
 {
-    return text != NULL ? mem_strdup(text) : NULL;
+    return text != nullptr ? mem_strdup(text) : nullptr;
 }
 
 void name_will_change(struct name *n, int64_t now)
@@ -65,7 +65,7 @@ static struct name *by_id(struct all all, int64_t id)
     FOR_EACH (n, all.items, all.count)
         if ((*n)->id == id)
             return *n;
-    return NULL;
+    return nullptr;
 }
 
 static const char *final_leaf(const struct name *n)
@@ -94,10 +94,10 @@ static bool is_implied(struct all all, const struct name *n)
 /* Returns false if the file has no name after the power cut. */
 static bool final_path(struct all all, const struct name *n, char path[FS_PATH_MAX])
 {
-    if (n == NULL || final_leaf(n) == NULL)
+    if (n == nullptr || final_leaf(n) == nullptr)
         return false;
     if (final_parent(n) == 0)
-        return n->path != NULL && snprintf(path, FS_PATH_MAX, "%s", n->path) > 0;
+        return n->path != nullptr && snprintf(path, FS_PATH_MAX, "%s", n->path) > 0;
     if (!final_path(all, by_id(all, final_parent(n)), path))
         return false;
     size_t size = strlen(path);
@@ -134,7 +134,7 @@ void names_crash(struct name **names, size_t count, struct rng *rng)
     if (choose(all, rng)) {
         char path[FS_PATH_MAX];
         FOR_EACH (n, names, count)
-            vec_push(&paths, final_path(all, *n, path) ? mem_strdup(path) : NULL);
+            vec_push(&paths, final_path(all, *n, path) ? mem_strdup(path) : nullptr);
     }
     for (size_t i = 0; i < paths.count; i++) {
         free(names[i]->path);

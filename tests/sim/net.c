@@ -20,7 +20,7 @@ void message_free(struct message *m)
     buffer_deinit(&m->bytes);
     image_unref(m->img);
     FOR_EACH (part, m->parts, PARTITIONS_MAX)
-        if (*part != NULL)
+        if (*part != nullptr)
             message_free(*part);
     free(m);
 }
@@ -58,7 +58,7 @@ static int64_t delay(struct sim *s, const struct message *m)
 /* A producer has one connection, so its requests arrive in order or not at all. */
 static struct producer *on_connection(struct sim *s, const struct message *m)
 {
-    return m->kind == MSG_PRODUCE && m->producer >= 0 ? &s->producers[m->producer] : NULL;
+    return m->kind == MSG_PRODUCE && m->producer >= 0 ? &s->producers[m->producer] : nullptr;
 }
 
 /* The messages of a fetch session do not overtake each other. */
@@ -78,13 +78,13 @@ void post(struct sim *s, struct message *m)
         m->incarnation = s->nodes[m->to].incarnation;
     struct producer *p = on_connection(s, m);
     if (!reliable && (link_cut(s, m->from, m->to) || chance(s, s->plan.loss_percent))) {
-        if (p != NULL)
+        if (p != nullptr)
             p->broken = true;
         message_free(m);
         return;
     }
     m->at_ms = s->now_ms + delay(s, m);
-    if (p != NULL)
+    if (p != nullptr)
         m->at_ms = p->arrival_ms = MAX(m->at_ms, p->arrival_ms);
     if (m->kind == MSG_ENTRY) { /* in order */
         struct node *node = &s->nodes[m->to];
@@ -129,12 +129,12 @@ struct message *next_message(struct sim *s)
             hold(s, m, held);
             continue;
         }
-        const struct message *b = best == SIZE_MAX ? NULL : s->messages.items[best];
-        if (b == NULL || m->at_ms < b->at_ms || (m->at_ms == b->at_ms && m->order < b->order))
+        const struct message *b = best == SIZE_MAX ? nullptr : s->messages.items[best];
+        if (b == nullptr || m->at_ms < b->at_ms || (m->at_ms == b->at_ms && m->order < b->order))
             best = i;
     }
     if (best == SIZE_MAX)
-        return NULL;
+        return nullptr;
     struct message *m = s->messages.items[best];
     vec_remove(&s->messages, best);
     return m;

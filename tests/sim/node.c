@@ -26,13 +26,13 @@ void node_mark_crash(struct sim *s, int n)
 static void folder_close(struct node *node)
 {
     FOR_EACH (r, node->replicas, PARTITIONS_MAX) {
-        r->partition = NULL;
+        r->partition = nullptr;
         vec_clear(&r->parked);
     }
     sessions_free(node);
     journaling_free(node);
     folder_free(node->folder);
-    node->folder = NULL;
+    node->folder = nullptr;
 }
 
 /* The node died during its start, or could not read its disk. */
@@ -54,14 +54,14 @@ void node_start(struct sim *s, int n)
     node->incarnation++;
     clock_start(s, n);
     node->folder = folder_open(&node->fs, n, trust, node_wall_ms(s, n));
-    if (node->folder == NULL && !excused)
+    if (node->folder == nullptr && !excused)
         fail(s, "node %d cannot read its log folder", n);
-    for (int i = 0; node->folder != NULL && i < s->plan.partitions; i++) {
+    for (int i = 0; node->folder != nullptr && i < s->plan.partitions; i++) {
         node->replicas[i].hosts = true; /* assumed until it has metadata */
         memset(node->replicas[i].fetch_id, 0, sizeof(node->replicas[i].fetch_id));
         replica_load(s, &node->replicas[i]);
     }
-    if (node->folder == NULL || disk_stopped(node->disk)) {
+    if (node->folder == nullptr || disk_stopped(node->disk)) {
         start_failed(s, n);
         return;
     }
@@ -82,7 +82,7 @@ static void image_keep(struct sim *s, struct node *node, bool clean)
     if (rng_below(&s->txn, clean ? 2 : 8) != 0)
         return;
     FOR_EACH (r, node->replicas, PARTITIONS_MAX)
-        if (r->before != NULL || r->renewed || node->new_disk)
+        if (r->before != nullptr || r->renewed || node->new_disk)
             return; /* only intact disks are copied */
     disk_free(node->image);
     node->image = disk_copy(node->disk);
@@ -93,20 +93,20 @@ static void harm_forget(struct node *node)
 {
     FOR_EACH (r, node->replicas, PARTITIONS_MAX) {
         disk_free(r->before);
-        r->before = NULL;
+        r->before = nullptr;
     }
 }
 
 /* Sometimes the operator restores that copy, in place of a lost disk or of a good one. */
 static bool image_restore(struct sim *s, struct node *node)
 {
-    if (node->image == NULL || rng_below(&s->txn, 2) == 0)
+    if (node->image == nullptr || rng_below(&s->txn, 2) == 0)
         return false;
     node->new_disk = false; /* the copy has a folder id that the metadata knows */
     disk_free(node->disk);
     node->disk = node->image;
     node->fs = disk_fs(node->disk);
-    node->image = NULL;
+    node->image = nullptr;
     s->seen.old_disks++;
     trace(s, "an older copy of the disk takes its place");
     return true;
@@ -117,7 +117,7 @@ static bool image_restore(struct sim *s, struct node *node)
 static bool may_harm(const struct sim *s, int n, int index)
 {
     for (int i = 0; i < s->plan.nodes; i++)
-        if (s->nodes[i].replicas[index].before != NULL)
+        if (s->nodes[i].replicas[index].before != nullptr)
             return false;
     bool lossy = s->plan.write_caching || s->plan.every_ms[FAULT_WIPE] > 0;
     return !lossy || may_lose(s, n);
@@ -141,7 +141,7 @@ static void harm_step(struct sim *s, int n, bool crashed)
     const char *what = harm(&node->fs, TOPIC, index, crashed, &s->faults);
     disk_set_full(node->disk, full);
     disk_settle_names(node->disk);
-    if (what == NULL) {
+    if (what == nullptr) {
         disk_free(before);
         return;
     }
@@ -159,14 +159,14 @@ void node_put_back(struct sim *s, struct replica *r)
     node_crash(s, r->node, false);
     s->seen.put_back++;
     trace(s, "node %d gets back what its disk lost of partition %d", r->node, r->index);
-    if (r->before == NULL) { /* it started over, but its checkpoint describes the old log */
+    if (r->before == nullptr) { /* it started over, but its checkpoint describes the old log */
         harm_forget_checkpoint(&node->fs, TOPIC, r->index);
         return;
     }
     (void)snprintf(folder, sizeof(folder), FOLDER_PATH "/" TOPIC "-%d", r->index);
     disk_put_back(node->disk, r->before, folder);
     disk_free(r->before);
-    r->before = NULL;
+    r->before = nullptr;
 }
 
 /* Drops the node's state in memory. */
@@ -180,7 +180,7 @@ static void node_forget(struct sim *s, int n)
     txn_coordinator_clear(node);
     image_unref(node->applied);
     image_unref(node->wired);
-    node->applied = node->wired = NULL;
+    node->applied = node->wired = nullptr;
     node->applied_index = 0;
     bool quick = rng_below(&s->faults, 3) == 0;
     node->start_ms = s->now_ms + 3 + (int64_t)rng_below(&s->faults, quick ? 40 : 1500);
@@ -194,15 +194,16 @@ void node_crash(struct sim *s, int n, bool wipe)
         return;
     trace(s, "node %d dies%s", n, wipe ? ", disk lost" : "");
     FOR_EACH (r, node->replicas, s->plan.partitions) {
-        struct log *log = r->partition != NULL ? partition_log(r->partition) : NULL;
-        if (log != NULL)
+        struct log *log = r->partition != nullptr ? partition_log(r->partition) : nullptr;
+        if (log != nullptr)
             trace(s, "partition %d had end=%lld flushed=%lld watermark=%lld", r->index,
                   (long long)log_end_offset(log), (long long)log_flushed_end_offset(log),
                   (long long)partition_high_watermark(r->partition));
     }
     FOR_EACH (r, node->replicas, s->plan.partitions) {
-        struct message *m = r->partition != NULL ? replica_flush(s, r) : NULL;
-        if (m != NULL && log_flush_end(partition_log(r->partition), &m->flush, -EIO) == ERR_NONE &&
+        struct message *m = r->partition != nullptr ? replica_flush(s, r) : nullptr;
+        if (m != nullptr &&
+            log_flush_end(partition_log(r->partition), &m->flush, -EIO) == ERR_NONE &&
             !MUTANT(MUTANT_SYNC_ERROR_IGNORED))
             fail(s, "a failed flush succeeded");
     }
@@ -269,7 +270,7 @@ static struct uuid incarnation_of(const struct sim *s, int n)
 bool node_registered(const struct sim *s, int n, const struct image *img)
 {
     const struct image_broker *b = image_find_broker(img, n);
-    return b != NULL && uuid_equal(b->incarnation, incarnation_of(s, n));
+    return b != nullptr && uuid_equal(b->incarnation, incarnation_of(s, n));
 }
 
 static void image_take(struct sim *s, int n, struct message *m)
@@ -277,14 +278,14 @@ static void image_take(struct sim *s, int n, struct message *m)
     struct node *node = &s->nodes[n];
     bool ours = node_registered(s, n, m->img) || MUTANT(MUTANT_OLD_IMAGE_GIVES_ROLES);
     if (!ours || m->img == node->wired ||
-        (node->wired != NULL && m->img->index < node->wired->index))
+        (node->wired != nullptr && m->img->index < node->wired->index))
         return;
-    for (int i = 0; node->wired == NULL && i < s->plan.partitions; i++)
+    for (int i = 0; node->wired == nullptr && i < s->plan.partitions; i++)
         replica_expect(s, &node->replicas[i], m->img);
     node->new_disk = node->new_disk && folder_misses_any(node->folder);
     image_unref(node->wired);
     node->wired = m->img;
-    m->img = NULL;
+    m->img = nullptr;
     if (node_registered(s, n, node->wired))
         node->stop_epoch = image_find_broker(node->wired, n)->epoch;
     for (int i = 0; i < s->plan.partitions && node->up; i++)
@@ -311,7 +312,7 @@ static void hello_send(struct sim *s, int n)
     struct message *m = message_new(MSG_HELLO, n, CONTROLLER);
     bool trusted = MUTANT(MUTANT_TRUST_STALE_MARKER) && node->former_epoch >= 0;
     const struct image_broker *former =
-        node->applied != NULL ? image_find_broker(node->applied, n) : NULL;
+        node->applied != nullptr ? image_find_broker(node->applied, n) : nullptr;
     node->hello_ms = s->now_ms;
     m->time.wall_ms = node_wall_ms(s, n);
     m->endpoint =
@@ -321,12 +322,12 @@ static void hello_send(struct sim *s, int n)
                    .incarnation = incarnation_of(s, n),
                    .clean_epoch = trusted ? node->former_epoch : node->clean_epoch,
                    .level = LEVEL_NOW,
-                   .former_epoch = former != NULL ? former->epoch : 0,
+                   .former_epoch = former != nullptr ? former->epoch : 0,
                    .new_disk = node->new_disk},
         .want_shutdown = node->stopping && node_has_handed_over(s, n),
         .applied_index = node->reported ? node->applied_index : -1,
         .connection = node_connection(s, n)};
-    if (s->plan.measure != NULL)
+    if (s->plan.measure != nullptr)
         s->plan.measure(s, n, m);
     post(s, m);
 }
@@ -353,7 +354,7 @@ static void take(struct sim *s, int n, struct message *m)
         return;
     switch (m->kind) {
     case MSG_FETCH:
-        post(s, fetch_answer(s, r, m, NULL, true));
+        post(s, fetch_answer(s, r, m, nullptr, true));
         break;
     case MSG_FETCHED:
         fetch_take(s, r, m);
@@ -439,7 +440,7 @@ static void node_down_step(struct sim *s, int n)
 static bool may_stop(struct sim *s, int n)
 {
     const struct image_broker *b = image_find_broker(s->img, n);
-    if (b == NULL || b->epoch == s->nodes[n].stop_epoch)
+    if (b == nullptr || b->epoch == s->nodes[n].stop_epoch)
         return true;
     bool may = may_crash(s, n);
     if (may)

@@ -235,7 +235,7 @@ static bool all_active(const struct sim *s)
 {
     for (int n = 0; n < s->plan.nodes; n++) {
         const struct image_broker *b = image_find_broker(s->img, n);
-        if (b == NULL || b->fenced)
+        if (b == nullptr || b->fenced)
             return false;
     }
     return true;
@@ -271,7 +271,7 @@ void quorum_step(struct sim *s)
         controller_tick(s->controller, s->img, s->now_ms, &fx);
         propose_effects(s, &fx);
     }
-    if (s->now_ms % 100 == 0 && committed_topic(s) == NULL && all_active(s))
+    if (s->now_ms % 100 == 0 && committed_topic(s) == nullptr && all_active(s))
         create_topic(s);
     commit_due(s);
 }

@@ -120,7 +120,7 @@ struct message *replica_flush(const struct sim *s, const struct replica *r)
             m->incarnation == s->nodes[r->node].incarnation)
             return m;
     }
-    return NULL;
+    return nullptr;
 }
 
 /* --- Its log --- */
@@ -131,14 +131,14 @@ static struct partition_config config_of(const struct sim *s, const struct image
                                  .min_insync_replicas = 1,
                                  .write_caching = s->plan.write_caching,
                                  .replica_lag_time_max_ms = s->plan.lag_ms};
-    const struct image_topic *topic = img ? image_find_topic(img, SLICE(TOPIC)) : NULL;
+    const struct image_topic *topic = img ? image_find_topic(img, SLICE(TOPIC)) : nullptr;
     c.log.segment_bytes = 1024;
     c.log.file_delete_delay_ms = 200;
     /* Timestamps are the records' numbers, so the records seem to be from 1970. */
     c.log.segment_ms = c.log.retention_ms = WALL_MS + 100 * DAY_MS;
-    if (topic != NULL)
+    if (topic != nullptr)
         c.min_insync_replicas =
-            (int32_t)topic_config_number(img, topic, "min.insync.replicas", NULL);
+            (int32_t)topic_config_number(img, topic, "min.insync.replicas", nullptr);
     return c;
 }
 
@@ -152,7 +152,7 @@ static struct folder_replica place_of(const struct replica *r, const struct part
 static void take_partition(struct sim *s, struct replica *r, enum error_code err)
 {
     const struct node *node = &s->nodes[r->node];
-    r->offline = r->partition == NULL;
+    r->offline = r->partition == nullptr;
     r->tried_ms = s->now_ms;
     if (disk_stopped(node->disk))
         return;
@@ -164,7 +164,7 @@ static void take_partition(struct sim *s, struct replica *r, enum error_code err
         return;
     }
     trace(s, "node %d cannot open partition %d: %s", r->node, r->index, error_name(err));
-    if (r->before == NULL && !r->renewed && !disk_has_failed(node->disk) && !node->full)
+    if (r->before == nullptr && !r->renewed && !disk_has_failed(node->disk) && !node->full)
         fail(s, "node %d cannot open its log: %s", r->node, error_name(err));
 }
 
@@ -183,7 +183,7 @@ void replica_open(struct sim *s, struct replica *r)
 
 void replica_load(struct sim *s, struct replica *r)
 {
-    struct folder_replica place = place_of(r, NULL);
+    struct folder_replica place = place_of(r, nullptr);
     if (folder_has(s->nodes[r->node].folder, &place)) {
         folder_scrub(s->nodes[r->node].folder, &place, s->nodes[r->node].scrubs);
         replica_open(s, r);
@@ -201,9 +201,9 @@ void replica_expect(struct sim *s, struct replica *r, const struct image *img)
 {
     struct node *node = &s->nodes[r->node];
     const struct image_topic *topic = image_find_topic(img, SLICE(TOPIC));
-    struct folder_replica place = place_of(r, NULL);
+    struct folder_replica place = place_of(r, nullptr);
     folder_sort_out(node->folder, place.topic_id);
-    if (topic != NULL && partition_has_member(&topic->partitions[r->index], r->node))
+    if (topic != nullptr && partition_has_member(&topic->partitions[r->index], r->node))
         folder_expect(node->folder, &place, node->new_disk);
     if (!folder_has(node->folder, &place))
         replica_open(s, r);
@@ -215,7 +215,7 @@ static void open_again(struct sim *s, struct replica *r, const struct partition_
 {
     struct node *node = &s->nodes[r->node];
     struct folder_replica place = place_of(r, config);
-    bool was_open = r->partition != NULL;
+    bool was_open = r->partition != nullptr;
     enum error_code err =
         folder_retry(node->folder, &place, state, node_wall_ms(s, r->node), &r->partition);
     if (was_open)
@@ -224,7 +224,7 @@ static void open_again(struct sim *s, struct replica *r, const struct partition_
     /* After a disk error, the old folder may be set aside while the new one is missing. */
     r->renewed =
         r->renewed || node->full || disk_stopped(node->disk) || disk_has_failed(node->disk);
-    if (r->partition == NULL)
+    if (r->partition == nullptr)
         return;
     take_partition(s, r, err);
     s->seen.anew++;
@@ -240,7 +240,7 @@ enum error_code replica_close(const struct sim *s, struct replica *r)
     struct message *m = replica_flush(s, r);
     struct log_flush flush = {0};
     enum error_code err =
-        m != NULL ? log_flush_end(log, &m->flush, log_flush_sync(log, &m->flush)) : ERR_NONE;
+        m != nullptr ? log_flush_end(log, &m->flush, log_flush_sync(log, &m->flush)) : ERR_NONE;
     while (err == ERR_NONE && log_flush_begin(log, &flush))
         err = log_flush_end(log, &flush, log_flush_sync(log, &flush));
     return err == ERR_NONE ? log_checkpoint(log) : err;
@@ -279,7 +279,7 @@ void replica_apply(struct sim *s, struct replica *r, const struct image *img)
     struct partition_config config = config_of(s, img);
     struct partition_effects fx = {0};
     struct partition_state state;
-    if (p == NULL || r->leaving)
+    if (p == nullptr || r->leaving)
         return;
     if (!contains(p->replicas, p->replicas_count, n)) {
         r->leaving = r->hosts;
@@ -315,8 +315,8 @@ static void leave(struct sim *s, struct replica *r)
 {
     struct node *node = &s->nodes[r->node];
     trace(s, "node %d deletes its replica of partition %d", r->node, r->index);
-    struct folder_replica place = place_of(r, NULL);
-    r->partition = NULL;
+    struct folder_replica place = place_of(r, nullptr);
+    r->partition = nullptr;
     r->hosts = false;
     r->renewed = true; /* if its folder cannot be renamed now, that is tried again */
     if (!folder_remove(node->folder, &place)) {
@@ -326,7 +326,7 @@ static void leave(struct sim *s, struct replica *r)
         return;
     }
     disk_free(r->before);
-    r->before = NULL;
+    r->before = nullptr;
     replica_open(s, r);
     s->seen.moved++;
     operator_undo(s, r);
@@ -372,7 +372,7 @@ static void elect_uncleanly(struct sim *s, int index)
  * is gone, an unclean election has to find another replica with all records. */
 static void operator_help(struct sim *s, struct replica *r)
 {
-    if (r->before != NULL || !s->nodes[r->node].new_disk)
+    if (r->before != nullptr || !s->nodes[r->node].new_disk)
         node_put_back(s, r);
     else if (s->now_ms % RETRY_MS == 0)
         elect_uncleanly(s, r->index);
@@ -384,14 +384,14 @@ static void offline_heal(struct sim *s, struct replica *r)
 {
     const struct image_partition *p = committed_partition(s, r->index);
     const struct node *node = &s->nodes[r->node];
-    struct folder_replica place = place_of(r, NULL);
+    struct folder_replica place = place_of(r, nullptr);
     bool damaged = folder_is_damaged(node->folder, &place);
-    if (!folder_has(node->folder, &place) && node->wired == NULL)
+    if (!folder_has(node->folder, &place) && node->wired == nullptr)
         return; /* it waits for the metadata */
     if (!damaged && s->now_ms - node->up_ms > RESTART_MS &&
         !folder_awaits_doubt(node->folder, &place))
         node_crash(s, r->node, false);
-    else if (damaged && p != NULL && p->leader < 0 && s->plan.script == NULL &&
+    else if (damaged && p != nullptr && p->leader < 0 && s->plan.script == nullptr &&
              s->now_ms > s->healing_ms + PUT_BACK_MS)
         operator_help(s, r);
 }
@@ -399,12 +399,12 @@ static void offline_heal(struct sim *s, struct replica *r)
 static void offline_step(struct sim *s, struct replica *r)
 {
     struct node *node = &s->nodes[r->node];
-    if (r->partition != NULL && !r->flushing) {
-        struct folder_replica place = place_of(r, NULL);
+    if (r->partition != nullptr && !r->flushing) {
+        struct folder_replica place = place_of(r, nullptr);
         folder_take_offline(node->folder, &place);
-        r->partition = NULL;
+        r->partition = nullptr;
     }
-    if (r->partition == NULL && node->wired != NULL && s->now_ms - r->tried_ms > RETRY_MS)
+    if (r->partition == nullptr && node->wired != nullptr && s->now_ms - r->tried_ms > RETRY_MS)
         replica_apply(s, r, node->wired);
     if (r->offline && s->healing)
         offline_heal(s, r);
@@ -414,13 +414,13 @@ static void offline_step(struct sim *s, struct replica *r)
 static void harm_step(struct sim *s, struct replica *r)
 {
     const struct image_partition *p = committed_partition(s, r->index);
-    if (r->before == NULL || p == NULL || !node_registered(s, r->node, s->img))
+    if (r->before == nullptr || p == nullptr || !node_registered(s, r->node, s->img))
         return;
-    for (int i = 0; i < p->isr_count && r->before != NULL; i++)
+    for (int i = 0; i < p->isr_count && r->before != nullptr; i++)
         if (p->isr[i] == r->node && p->leader >= 0 && partition_is_sure_of(p, r->node) &&
             partition_role(r->partition) != PARTITION_NONE) {
             disk_free(r->before);
-            r->before = NULL;
+            r->before = nullptr;
         }
 }
 

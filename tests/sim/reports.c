@@ -9,7 +9,7 @@
 static const struct image_partition *wired_partition(const struct node *node, int index)
 {
     const struct image_topic *topic =
-        node->wired ? image_find_topic(node->wired, SLICE(TOPIC)) : NULL;
+        node->wired ? image_find_topic(node->wired, SLICE(TOPIC)) : nullptr;
     return image_find_partition(topic, index);
 }
 
@@ -53,12 +53,12 @@ static bool replica_tell(struct sim *s, struct replica *r)
 {
     const struct node *node = &s->nodes[r->node];
     const struct image_partition *p = wired_partition(node, r->index);
-    if (p == NULL || !ids_contain(p->replicas, p->replicas_count, r->node))
+    if (p == nullptr || !ids_contain(p->replicas, p->replicas_count, r->node))
         return false;
     enum offline_news news = offline_news(node->wired, p, r->node, !r->offline);
     if (news == OFFLINE_KNOWN && !offline_wants_report(node->wired, p, r->node, !r->offline))
         return false;
-    bool closing = r->offline && r->partition != NULL;
+    bool closing = r->offline && r->partition != nullptr;
     bool told =
         r->told_ms > 0 && s->now_ms - r->told_ms < REPORT_MS && r->told_epoch == p->partition_epoch;
     if (told || closing || r->leaving)
@@ -76,7 +76,7 @@ void reports_step(struct sim *s, int n)
 {
     struct node *node = &s->nodes[n];
     bool lacks = false;
-    if (node->wired == NULL || node->broker_epoch < 0)
+    if (node->wired == nullptr || node->broker_epoch < 0)
         return;
     FOR_EACH (r, node->replicas, s->plan.partitions)
         lacks = replica_tell(s, r) || lacks;
@@ -102,7 +102,7 @@ static bool may_lack_records(const struct sim *s, const struct image_partition *
     bool harmed = false;
     for (int n = 0; n < s->plan.nodes; n++)
         harmed = harmed || (s->nodes[n].lossy && partition_has_member(old, n));
-    return harmed && old->isr_count + old->elr_count < REPLICAS && s->plan.script == NULL;
+    return harmed && old->isr_count + old->elr_count < REPLICAS && s->plan.script == nullptr;
 }
 
 /* A leader that was away during such an election may learn of a commit only afterwards. */

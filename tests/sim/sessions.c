@@ -56,7 +56,7 @@ struct peer {
 static struct peer *peer_get(struct sim *s, int n, int other)
 {
     struct peer **p = &s->nodes[n].peers[other];
-    if (*p == NULL) {
+    if (*p == nullptr) {
         *p = mem_zalloc(sizeof(**p));
         (*p)->fetcher = fetcher_new(BACKOFF_MS, INT32_MAX);
         if (s->plan.fetching == FETCH_STREAMS)
@@ -68,9 +68,9 @@ static struct peer *peer_get(struct sim *s, int n, int other)
 void sessions_free(struct node *node)
 {
     FOR_EACH (p, node->peers, NODES_MAX) {
-        fetcher_free(*p != NULL ? (*p)->fetcher : NULL);
+        fetcher_free(*p != nullptr ? (*p)->fetcher : nullptr);
         free(*p);
-        *p = NULL;
+        *p = nullptr;
     }
 }
 
@@ -89,7 +89,7 @@ static void follow(struct peer *p, int index, int32_t epoch)
 void sessions_leave(struct sim *s, const struct replica *r)
 {
     FOR_EACH (p, s->nodes[r->node].peers, NODES_MAX)
-        if (*p != NULL)
+        if (*p != nullptr)
             follow(*p, r->index, 0);
 }
 
@@ -196,7 +196,7 @@ static void answer_take(struct sim *s, int n, struct message *m)
     for (int i = 0; i < s->plan.partitions && s->nodes[n].up; i++) {
         struct replica *r = &s->nodes[n].replicas[i];
         struct message *part = m->parts[i];
-        if (part != NULL && !r->offline &&
+        if (part != nullptr && !r->offline &&
             fetcher_takes(p->fetcher, m->id, &(struct fetcher_key){.index = i},
                           &part->fetched.leader_epoch))
             part_take(s, r, p->fetcher, part);
@@ -209,7 +209,7 @@ static void answer_take(struct sim *s, int n, struct message *m)
 static bool any_cuts(const struct message *m)
 {
     FOR_EACH (part, m->parts, PARTITIONS_MAX)
-        if (*part != NULL && partition_fetched_cuts(&(*part)->fetched))
+        if (*part != nullptr && partition_fetched_cuts(&(*part)->fetched))
             return true;
     return false;
 }
@@ -221,7 +221,7 @@ static void repeat_later(struct sim *s, const struct message *m)
     copy->incarnation = m->incarnation;
     copy->repeated = true; /* it has no session, so it does not keep the order */
     for (int i = 0; i < PARTITIONS_MAX; i++) {
-        if (m->parts[i] == NULL)
+        if (m->parts[i] == nullptr)
             continue;
         struct message *part = copy->parts[i] = message_new(MSG_FETCHED, m->from, m->to);
         part->fetched = m->parts[i]->fetched;
@@ -242,7 +242,7 @@ static bool part_read(struct sim *s, struct replica *r, struct session *session,
     m.fetch.sent_offset = sent->streams ? sent->offset : 0;
     m.fetch.pauses = streams && !sender_may_send(&session->sender, sent);
     struct message *part = answer->parts[r->index] =
-        fetch_answer(s, r, &m, sent->streams ? sent : NULL, proves);
+        fetch_answer(s, r, &m, sent->streams ? sent : nullptr, proves);
     bool fails = part->fetched.error_code != ERR_NONE || partition_fetched_cuts(&part->fetched);
     if (!fails && part->bytes.size > 0)
         sender_sent(&session->sender, sent, (int64_t)part->bytes.size, part->end);

@@ -45,7 +45,7 @@ bool may_lose(const struct sim *s, int n)
     for (int i = 0; i < s->plan.nodes; i++)
         if (i != n && s->nodes[i].lossy)
             return false;
-    return committed_topic(s) != NULL;
+    return committed_topic(s) != nullptr;
 }
 
 bool may_crash(const struct sim *s, int n)
@@ -233,7 +233,7 @@ static void operator_delete(struct sim *s)
     int index = any_partition(s);
     const struct replica *r = leading_replica(s, index);
     struct promises *promises = &s->promises[index];
-    if (r == NULL || s->nodes[r->node].paused || s->nodes[r->node].full)
+    if (r == nullptr || s->nodes[r->node].paused || s->nodes[r->node].full)
         return;
     int64_t start = log_start_offset(partition_log(r->partition)), now_start;
     int64_t watermark = partition_high_watermark(r->partition);
@@ -247,7 +247,7 @@ static void operator_delete(struct sim *s)
 
 static void operator_step(struct sim *s)
 {
-    if (committed_topic(s) == NULL)
+    if (committed_topic(s) == nullptr)
         return;
     if (due(s, FAULT_ELECT))
         operator_elect(s);
@@ -351,7 +351,7 @@ static bool is_whole(const struct image_partition *p, const struct replica *r)
 /* A node stops being lossy once all its replicas are repaired under its new registration. */
 static void lossy_step(struct sim *s)
 {
-    for (int n = 0; committed_topic(s) != NULL && n < s->plan.nodes; n++) {
+    for (int n = 0; committed_topic(s) != nullptr && n < s->plan.nodes; n++) {
         struct node *node = &s->nodes[n];
         if (!node->lossy || !node->up || disk_is_faulty(node->disk) ||
             !node_registered(s, n, s->img))
@@ -379,7 +379,8 @@ static void deliver(struct sim *s, struct message *m)
 static void step(struct sim *s)
 {
     struct message *m;
-    if (!s->healing && (s->plan.script != NULL ? s->plan.script(s) : s->now_ms >= FAULTS_UNTIL_MS))
+    if (!s->healing &&
+        (s->plan.script != nullptr ? s->plan.script(s) : s->now_ms >= FAULTS_UNTIL_MS))
         heal(s);
     if (!s->healing && s->now_ms > 400) {
         crash_step(s);
@@ -388,7 +389,7 @@ static void step(struct sim *s)
         net_step(s);
         operator_step(s);
     }
-    if (!s->healing && s->plan.step != NULL)
+    if (!s->healing && s->plan.step != nullptr)
         s->plan.step(s);
     quorum_step(s);
     if (s->beyond_promise)
@@ -397,7 +398,7 @@ static void step(struct sim *s)
         node_step(s, n);
     client_step(s);
     txn_step(s);
-    while (s->failure[0] == 0 && !s->beyond_promise && (m = next_message(s)) != NULL) {
+    while (s->failure[0] == 0 && !s->beyond_promise && (m = next_message(s)) != nullptr) {
         deliver(s, m);
         message_free(m);
         for (int i = 0; i < s->plan.partitions; i++)

@@ -46,7 +46,7 @@ static void command_done(struct sim *s, int n, struct queued *q, enum error_code
         if (err == ERR_NONE)
             break;
         s->seen.refused_proposals++;
-        if (node->replicas[q->proposal.partition].partition == NULL)
+        if (node->replicas[q->proposal.partition].partition == nullptr)
             break;
         partition_proposal_failed(node->replicas[q->proposal.partition].partition, &q->proposal,
                                   err, s->now_ms);
@@ -69,7 +69,7 @@ static void command_done(struct sim *s, int n, struct queued *q, enum error_code
     case COMMAND_ADD_TO_TXN:
         txn_added(s, n, q->held, err);
         message_free(q->held);
-        q->held = NULL;
+        q->held = nullptr;
         break;
     case COMMAND_COMPLETE_TXN:
         txn_completed(s, n, q->producer, err);
@@ -132,7 +132,7 @@ void submit_clear(struct node *node)
 {
     FOR_EACH (q, node->queue.items, node->queue.count) {
         buffer_deinit(&q->command);
-        if (q->held != NULL)
+        if (q->held != nullptr)
             message_free(q->held);
     }
     vec_clear(&node->queue);

@@ -47,7 +47,7 @@ def definitions():
         elif kind == "BOOL":
             yield key, rest.strip(), "true, false"
         else:
-            texts = re.findall(r'"([^"]*)"|(NULL)', rest)
+            texts = re.findall(r'"([^"]*)"|(nullptr)', rest)
             default, *words = (text for text, _ in texts) if texts else ("",)
             allowed = "".join(words).split() if kind == "WORD" or kind == "LIST" else ()
             yield key, default, "0 to 1" if kind == "SHARE" else ", ".join(map(code, allowed))

@@ -76,7 +76,7 @@ def topic_settings():
     rows = []
     for entry in re.findall(rf"^    \{{((?:{STRING}|[^\"}}])*)\}},$", text, re.M):
         name, kind, default, servers, low, high, words, meaning, ours = (
-            "" if field == "NULL" else field.strip('"')
+            "" if field == "nullptr" else field.strip('"')
             for field in re.findall(rf"{STRING}|[\w-]+", entry))
         server = servers.partition(" ")[0]
         default = node_defaults.get(server, default).removeprefix(PACKAGE)

@@ -24,5 +24,5 @@ int unit_run(CMFixtureFunction setup, CMFixtureFunction teardown)
 
 __attribute__((weak)) int main(void)
 {
-    return unit_run(NULL, NULL);
+    return unit_run(nullptr, nullptr);
 }

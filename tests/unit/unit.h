@@ -20,7 +20,7 @@
     }                                                                                              \
     static void name(void **state __attribute__((unused)))
 
-#define TEST(name) TEST_WITH(name, NULL, NULL)
+#define TEST(name) TEST_WITH(name, nullptr, nullptr)
 
 void unit_add(struct CMUnitTest test);
 

@@ -39,7 +39,7 @@ def edge_values(release):
             values = ["", -1, 0, 1, 2]
         else:
             words = fields[-1].strip('"').split() if kind in ("WORD", "LIST") else []
-            values = ["", "none", *(word for word in words if word != "NULL")]
+            values = ["", "none", *(word for word in words if word not in ("NULL", "nullptr"))]
         yield from (f"{key}={value}" for value in values if key not in OF_THE_TEST)
     for key in re.findall(r'\{"([a-z.]+)", CONFIG_\w+, \d+\}', sources(release, "config.c")):
         yield from (f"{key}={value}" for value in IN_ANY_UNIT)

@@ -27,7 +27,7 @@ static struct words words_of(const struct acl *a)
 
 void route_acls(struct call *c)
 {
-    struct page page = page_start(c, NULL);
+    struct page page = page_start(c, nullptr);
     int count;
     const struct acl *all = image_acls(c->img, &count);
     if (!call_needs_cluster(c, ACL_DESCRIBE))
@@ -57,7 +57,7 @@ static struct acl target_read(struct call *c)
                  ? ACL_CLUSTER_NAME
                  : argument_needed(c, "name");
     a.host = slice_is_null(a.host) ? SLICE("*") : a.host;
-    if (memchr(a.principal.data, ':', a.principal.size) == NULL)
+    if (memchr(a.principal.data, ':', a.principal.size) == nullptr)
         call_invalid(c, "A principal needs a type, as in \"User:" SLICE_FMT "\".",
                      SLICE_ARG(a.principal));
     return a;
@@ -86,7 +86,7 @@ void route_acl_create(struct call *c)
                                        .permission_type = (int8_t)a.permission};
     struct create_acls_request in = {.creations = &one, .creations_count = 1};
     const struct create_acls_response *out = ask_here(c, API_CREATE_ACLS, &in);
-    if (out != NULL && ask_has(c, out->results_count, 1))
+    if (out != nullptr && ask_has(c, out->results_count, 1))
         call_check(c, out->results->error_code, out->results->error_message);
 }
 
@@ -103,7 +103,7 @@ void route_acl_delete(struct call *c)
                                      .permission_type = (int8_t)a.permission};
     struct delete_acls_request in = {.filters = &one, .filters_count = 1};
     const struct delete_acls_response *out = ask_here(c, API_DELETE_ACLS, &in);
-    if (out == NULL || !ask_has(c, out->filter_results_count, 1))
+    if (out == nullptr || !ask_has(c, out->filter_results_count, 1))
         return;
     const struct delete_acls_filter_result *result = out->filter_results;
     call_check(c, result->error_code, result->error_message);
@@ -121,7 +121,8 @@ void route_acl_check(struct call *c)
     if (!call_needs_cluster(c, ACL_DESCRIBE))
         return;
     uint32_t allowed = access_operations_known(a.resource);
-    if (settings != NULL && !access_is_super(slice_from_text(settings->super_users), a.principal)) {
+    if (settings != nullptr &&
+        !access_is_super(slice_from_text(settings->super_users), a.principal)) {
         struct access_client client = {.principal = a.principal,
                                        .address = access_address_parse(a.host)};
         struct access_rules rules = {.open = settings->open};
@@ -132,7 +133,7 @@ void route_acl_check(struct call *c)
     put_open(&c->out, "allowed", '[');
     for (enum acl_operation op = ACL_READ; op <= ACL_TWO_PHASE_COMMIT; op++)
         if (allowed & ACCESS(op))
-            put_word(&c->out, NULL, acl_operation_name(op));
+            put_word(&c->out, nullptr, acl_operation_name(op));
     json_close(&c->out, ']');
     json_close(&c->out, '}');
 }

@@ -18,13 +18,13 @@ static void client_put(struct buffer *b, int32_t broker, const struct inspect_br
 
 void route_clients(struct call *c)
 {
-    struct page page = page_start(c, NULL);
+    struct page page = page_start(c, nullptr);
     if (!call_needs_cluster(c, ACL_DESCRIBE))
         return;
     const struct ask *asks = ask_brokers(c, &(struct inspect_broker_request){.clients = true});
     FOR_EACH (ask, asks, c->img->brokers_count) {
         const struct inspect_broker_response *out = ask->out;
-        if (out == NULL)
+        if (out == nullptr)
             continue;
         FOR_EACH (one, out->clients, out->clients_count) {
             struct slice words[] = {one->client_id, one->user,    one->address,

@@ -20,7 +20,7 @@ static struct brokers brokers_read(struct call *c)
     ask_all(c, API_CLUSTER_STATUS, &roll, 1, ASK_WAIT_MS);
     const struct cluster_status_response *status = roll.out;
     struct brokers all = {
-        .verdict = status != NULL && status->node_id >= 0
+        .verdict = status != nullptr && status->node_id >= 0
                        ? verdict_of_status(status)
                        : own_verdict(c->parts->config, c->parts->self, c->parts->quorum),
         .figures = ask_brokers(c, &(struct inspect_broker_request){.totals = true})};
@@ -28,8 +28,8 @@ static struct brokers brokers_read(struct call *c)
     quorum_status(c->parts->quorum, &all.status);
     for (int i = 0; i < c->img->brokers_count; i++) {
         const struct inspect_broker_response *told = all.figures[i].out;
-        all.health[i].disk_total_bytes = told != NULL ? told->disk_total_bytes : -1;
-        all.health[i].disk_free_bytes = told != NULL ? told->disk_free_bytes : -1;
+        all.health[i].disk_total_bytes = told != nullptr ? told->disk_total_bytes : -1;
+        all.health[i].disk_free_bytes = told != nullptr ? told->disk_free_bytes : -1;
     }
     return all;
 }
@@ -39,7 +39,7 @@ static struct slice address_of(struct call *c, const struct image_broker *broker
     if (broker->endpoints_count == 0)
         return SLICE("");
     const struct image_endpoint *e = broker->endpoints;
-    bool v6 = e->host.size > 0 && memchr(e->host.data, ':', e->host.size) != NULL;
+    bool v6 = e->host.size > 0 && memchr(e->host.data, ':', e->host.size) != nullptr;
     return arena_printf(&c->arena, v6 ? "[" SLICE_FMT "]:%d" : SLICE_FMT ":%d", SLICE_ARG(e->host),
                         e->port);
 }
@@ -49,7 +49,7 @@ static void broker_put(struct call *c, const struct brokers *all, int i)
     static const struct inspect_broker_response UNKNOWN = {
         .size_bytes = -1, .connections = -1, .rates = {-1, -1, -1}};
     const struct inspect_broker_response *told =
-        all->figures[i].out != NULL ? all->figures[i].out : &UNKNOWN;
+        all->figures[i].out != nullptr ? all->figures[i].out : &UNKNOWN;
     const struct broker_health *h = &all->health[i];
     struct buffer *b = &c->out;
     json_open(b, '{');
@@ -95,7 +95,7 @@ void route_cluster(struct call *c)
 
 void route_brokers(struct call *c)
 {
-    struct page page = page_start(c, NULL);
+    struct page page = page_start(c, nullptr);
     if (!call_needs_cluster(c, ACL_DESCRIBE))
         return;
     struct brokers all = brokers_read(c);
@@ -116,14 +116,14 @@ void route_drain(struct call *c)
     struct drain_broker_request in = {.broker_id = argument_number(c, "broker", 0, INT32_MAX),
                                       .cancel = strcmp(c->route->method, "DELETE") == 0};
     const struct drain_broker_response *out = ask_here(c, API_DRAIN_BROKER, &in);
-    if (out == NULL || !call_check(c, out->error_code, out->error_message) || in.cancel)
+    if (out == nullptr || !call_check(c, out->error_code, out->error_message) || in.cancel)
         return;
     /* The answer has the state from before the request, so the newest image is read. */
     struct image *img = quorum_image(c->parts->quorum);
     json_open(&c->out, '{');
     json_key_number(&c->out, "partitions_left", out->partitions_left);
     put_bool(&c->out, "unregistered",
-             out->partitions_left == 0 && image_find_broker(img, in.broker_id) == NULL);
+             out->partitions_left == 0 && image_find_broker(img, in.broker_id) == nullptr);
     json_close(&c->out, '}');
     image_unref(img);
 }
@@ -134,7 +134,7 @@ void route_restart_check(struct call *c)
     if (!call_needs_cluster(c, ACL_DESCRIBE))
         return;
     const struct cluster_status_response *out = ask_here(c, API_CLUSTER_STATUS, &in);
-    if (out == NULL)
+    if (out == nullptr)
         return;
     json_open(&c->out, '{');
     put_bool(&c->out, "safe", out->well);

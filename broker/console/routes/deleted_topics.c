@@ -22,10 +22,10 @@ static void topic_put(struct buffer *b, const struct list_deleted_topics_topic *
 
 void route_deleted_topics(struct call *c)
 {
-    struct page page = page_start(c, NULL);
+    struct page page = page_start(c, nullptr);
     struct list_deleted_topics_request in = {SLICE("")};
     const struct list_deleted_topics_response *out = ask_here(c, API_LIST_DELETED_TOPICS, &in);
-    if (out == NULL || !call_check(c, out->error_code, SLICE_NULL))
+    if (out == nullptr || !call_check(c, out->error_code, SLICE_NULL))
         return;
     for (int32_t i = 0; i < out->topics_count; i++)
         page_add(&page, out->topics[i].name, i, &out->topics[i]);
@@ -42,7 +42,7 @@ static void alter(struct call *c, struct alter_deleted_topic_request in)
     if (!slice_is_null(id) && (uuid_from_text(id, &in.topic_id) != 0 || uuid_is_zero(in.topic_id)))
         call_invalid(c, "\"id\" is not the id of a topic.");
     const struct alter_deleted_topic_response *out = ask_here(c, API_ALTER_DELETED_TOPIC, &in);
-    if (out != NULL)
+    if (out != nullptr)
         call_check(c, out->error_code, out->error_message);
 }
 

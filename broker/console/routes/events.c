@@ -18,7 +18,7 @@ static const struct list_events_response *events_ask(struct call *c,
                                                      const struct list_events_request *in)
 {
     const struct list_events_response *out = ask_here(c, API_LIST_EVENTS, in);
-    return out != NULL && call_check(c, out->error_code, out->error_message) ? out : NULL;
+    return out != nullptr && call_check(c, out->error_code, out->error_message) ? out : nullptr;
 }
 
 /* Sends the last events and then the new ones, all from old to new. */
@@ -30,13 +30,13 @@ static void events_follow(struct call *c, struct list_events_request *in)
         struct arena kept = call_scratch(c);
         in->cursor = buffer_slice(&cursor);
         const struct list_events_response *out = events_ask(c, in);
-        count = out != NULL ? out->events_count : 0;
+        count = out != nullptr ? out->events_count : 0;
         for (int32_t i = 0; i < count; i++) {
             events_row_json(&c->out, &out->events[cursor.size == 0 ? count - 1 - i : i]);
             buffer_append(&c->out, "\n", 1);
         }
         buffer_clear(&cursor);
-        buffer_append_slice(&cursor, out != NULL ? out->newer : SLICE_NULL);
+        buffer_append_slice(&cursor, out != nullptr ? out->newer : SLICE_NULL);
         in->limit = LIMIT_MAX;
         call_scratch_end(c, kept);
     } while (call_flush(c) && call_pause(c, count < LIMIT_MAX ? FOLLOW_MS : 0));
@@ -58,7 +58,7 @@ void route_events(struct call *c)
         return;
     }
     const struct list_events_response *out = events_ask(c, &in);
-    if (out == NULL)
+    if (out == nullptr)
         return;
     json_open(&c->out, '{');
     json_key_text(&c->out, "next", out->older.size > 0 ? out->older : SLICE_NULL);
@@ -74,7 +74,7 @@ void route_why(struct call *c)
                                  .partition = argument_number(c, "partition", 0, INT32_MAX)};
     const struct explain_response *out = ask_here(c, API_EXPLAIN, &in);
     struct buffer *b = &c->out;
-    if (out == NULL || !call_check(c, out->error_code, out->error_message))
+    if (out == nullptr || !call_check(c, out->error_code, out->error_message))
         return;
     json_open(b, '{');
     put_open(b, "items", '[');

@@ -29,7 +29,7 @@ static void offset_add(struct call *c, struct group_facts *g, struct slice topic
 {
     o.topic = image_find_topic(c->img, topic);
     o.lag = o.lag_ms = -1;
-    if (o.topic != NULL && image_find_partition(o.topic, o.index) != NULL &&
+    if (o.topic != nullptr && image_find_partition(o.topic, o.index) != nullptr &&
         call_may(c, ACL_TOPIC, topic, ACL_DESCRIBE))
         vec_push(&g->offsets, o);
 }
@@ -61,7 +61,7 @@ static void assignment_read(struct call *c, struct group_facts *g, struct member
 static void classic_take(struct call *c, struct group_facts *g,
                          const struct describe_groups_group *told)
 {
-    if (g == NULL || (g->err = told->error_code) != ERR_NONE)
+    if (g == nullptr || (g->err = told->error_code) != ERR_NONE)
         return;
     g->state = told->group_state;
     g->type = SLICE("classic");
@@ -80,7 +80,7 @@ static void classic_take(struct call *c, struct group_facts *g,
 static void consumer_take(struct call *c, struct group_facts *g,
                           const struct consumer_group_describe_group *told)
 {
-    if (g == NULL || (g->err = told->error_code) != ERR_NONE)
+    if (g == nullptr || (g->err = told->error_code) != ERR_NONE)
         return;
     g->state = told->group_state;
     g->type = SLICE("consumer");
@@ -101,7 +101,7 @@ static void streams_take(struct call *c, struct group_facts *g,
                          const struct streams_group_describe_group *told)
 {
     consumer_take(c, g, streams_as_consumers(told, &c->arena));
-    if (g != NULL && g->err == ERR_NONE)
+    if (g != nullptr && g->err == ERR_NONE)
         g->type = SLICE("streams");
 }
 
@@ -132,7 +132,7 @@ static const void *request_for(struct call *c, int32_t node, const struct map *g
     else
         in->streams =
             (struct streams_group_describe_request){.group_ids = names, .group_ids_count = count};
-    return count > 0 ? in : NULL;
+    return count > 0 ? in : nullptr;
 }
 
 static void describe(struct call *c, const struct map *groups, int16_t key)
@@ -142,14 +142,14 @@ static void describe(struct call *c, const struct map *groups, int16_t key)
     FOR_EACH (broker, c->img->brokers, c->img->brokers_count) {
         int32_t node = (*broker)->node_id;
         asks[count] = (struct ask){.node = node, .in = request_for(c, node, groups, key)};
-        count += asks[count].in != NULL;
+        count += asks[count].in != nullptr;
     }
     ask_all(c, key, asks, count, ASK_FIGURES_MS);
     FOR_EACH (ask, asks, count) {
         const struct describe_groups_response *classic = ask->out;
         const struct consumer_group_describe_response *consumer = ask->out;
         const struct streams_group_describe_response *streams = ask->out;
-        if (ask->out == NULL)
+        if (ask->out == nullptr)
             continue;
         if (key == API_DESCRIBE_GROUPS)
             FOR_EACH (told, classic->groups, classic->groups_count)
@@ -190,7 +190,7 @@ static void offsets_merge(struct group_facts *g)
         if (by_partition(last, o) != 0)
             *++last = *o;
         last->committed = MAX(last->committed, o->committed);
-        last->member = last->member != NULL ? last->member : o->member;
+        last->member = last->member != nullptr ? last->member : o->member;
     }
     g->offsets.count = (size_t)(last - g->offsets.items) + 1;
 }
@@ -214,7 +214,7 @@ void facts_offsets(struct call *c, struct group_facts *groups, size_t count)
 
 void facts_other_partitions(struct call *c, struct group_facts *g)
 {
-    const struct image_topic *last = NULL;
+    const struct image_topic *last = nullptr;
     for (size_t i = 0, count = g->offsets.count; i < count; i++) {
         const struct image_topic *t = g->offsets.items[i].topic;
         for (int32_t k = 0; t != last && k < t->partitions_count; k++)
@@ -233,10 +233,10 @@ struct offsets_scan {
 static void offset_scanned(void *arg, struct slice group, const struct committed_offset *o)
 {
     struct offsets_scan *scan = arg;
-    if (scan->only != NULL && !slice_equal(o->topic, scan->only->name))
+    if (scan->only != nullptr && !slice_equal(o->topic, scan->only->name))
         return;
     struct group_facts *g = map_find(&scan->groups, group);
-    if (g != NULL)
+    if (g != nullptr)
         offset_add(scan->call, g, o->topic,
                    (struct offset_facts){.index = o->partition, .committed = MAX(o->offset, -1)});
 }
@@ -351,8 +351,8 @@ void facts_lag_ms(struct call *c, struct group_facts *groups, size_t count)
     int64_t now_ms = clock_wall_ms();
     for (size_t i = 0; i < leaders; i++) {
         const struct inspect_broker_response *out = asks[i].out;
-        for (int32_t k = 0; out != NULL && k < MIN(out->timestamps_count, all[i].in.records_count);
-             k++)
+        for (int32_t k = 0;
+             out != nullptr && k < MIN(out->timestamps_count, all[i].in.records_count); k++)
             if (out->timestamps[k] == LOG_NOTHING_WAITS)
                 all[i].offsets.items[k]->lag_ms = 0;
             else if (out->timestamps[k] >= 0)

@@ -36,7 +36,7 @@ static void group_open(struct buffer *b, const struct group_facts *g)
 static bool is_queue(const struct call *c, struct slice name)
 {
     int count;
-    return image_shares_of(c->img, name, &count) != NULL;
+    return image_shares_of(c->img, name, &count) != nullptr;
 }
 
 /* --- The list --- */
@@ -53,7 +53,7 @@ static void rows_order_by_lag(struct call *c, struct page *page)
 {
     size_t count = page->all.count;
     struct group_facts *groups = facts_of_rows(c, page->all.items, count);
-    facts_offsets_scan(c, groups, count, NULL);
+    facts_offsets_scan(c, groups, count, nullptr);
     facts_lag(c, groups, count);
     for (size_t i = 0; i < count; i++)
         page->all.items[i].order = groups[i].lag;
@@ -83,8 +83,8 @@ void route_groups(struct call *c)
     FOR_EACH (name, names, count)
         if (page_wants(&page, *name) && !is_queue(c, *name) &&
             call_may(c, ACL_GROUP, *name, ACL_DESCRIBE))
-            page_add(&page, *name, 0, NULL);
-    if (topic != NULL)
+            page_add(&page, *name, 0, nullptr);
+    if (topic != nullptr)
         rows_keep_readers(c, &page, topic);
     if (page.sort != 0)
         rows_order_by_lag(c, &page);
@@ -105,7 +105,7 @@ void route_groups(struct call *c)
 static struct slice software_of(struct call *c, const struct inspect_broker_response *told,
                                 struct slice client_id, struct slice host)
 {
-    for (int32_t i = 0; told != NULL && i < told->clients_count; i++) {
+    for (int32_t i = 0; told != nullptr && i < told->clients_count; i++) {
         const struct inspect_broker_client *one = &told->clients[i];
         if (one->software.size > 0 && slice_equal(one->client_id, client_id) &&
             slice_equal(one->address, host))
@@ -148,7 +148,7 @@ static void offset_put(struct buffer *b, const struct offset_facts *o)
     put_count(b, "lag", o->lag);
     put_real(b, "lag_seconds", (double)o->lag_ms / 1000);
     put_count(b, "records_without_commit", facts_unread(o));
-    json_key_text(b, "member", o->member != NULL ? o->member->id : SLICE_NULL);
+    json_key_text(b, "member", o->member != nullptr ? o->member->id : SLICE_NULL);
     json_close(b, '}');
 }
 
@@ -182,7 +182,7 @@ void route_group_delete(struct call *c)
     struct group_facts g = facts_of(c, argument_text(c, "group"));
     struct delete_groups_request in = {.groups_names = &g.name, .groups_names_count = 1};
     const struct delete_groups_response *out = ask_node(c, g.coordinator, API_DELETE_GROUPS, &in);
-    if (out != NULL && ask_has(c, out->results_count, 1) &&
+    if (out != nullptr && ask_has(c, out->results_count, 1) &&
         call_check(c, out->results->error_code, SLICE_NULL))
         (void)ask_catch_up(c); /* so that the next list does not have it */
 }

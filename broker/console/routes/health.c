@@ -47,7 +47,7 @@ static void replicas_count(const struct image_partition *p, struct broker_health
 {
     FOR_EACH (id, p->replicas, p->replicas_count) {
         struct broker_health *b = bsearch(id, all, count, sizeof(*all), by_id);
-        if (b == NULL)
+        if (b == nullptr)
             continue;
         b->replicas++;
         b->leaders += p->leader == *id;
@@ -64,7 +64,7 @@ struct broker_health *health_brokers(const struct image *img, const struct verdi
         const char *doubt = verdict_doubt(verdict, b->node_id);
         all[i].id = b->node_id;
         all[i].state = b->fenced                          ? "down"
-                       : doubt != NULL                    ? doubt
+                       : doubt != nullptr                 ? doubt
                        : b->shutting_down                 ? "stopping"
                        : drain_is_wanted(img, b->node_id) ? "draining"
                                                           : "up";
@@ -152,10 +152,10 @@ static void cause_put(struct summary *v, const struct image *img, const struct c
     int32_t node = row->peer >= 0 ? row->peer : row->node;
     struct problem p = {
         .state = "warning",
-        .kind = image_find_broker(img, node) != NULL ? "broker" : "quorum",
+        .kind = image_find_broker(img, node) != nullptr ? "broker" : "quorum",
         .subject = arena_printf(v->arena, "%d", node),
         .clause = arena_printf(v->arena, "%.*s",
-                               colon != NULL ? (int)(colon - begin) : (int)text.size, begin)};
+                               colon != nullptr ? (int)(colon - begin) : (int)text.size, begin)};
     if (v->clauses > 0 && !cause_is_demotion(row))
         v->clauses = CLAUSES_MAX;
     sentence_put(v, p, text);

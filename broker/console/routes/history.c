@@ -19,12 +19,12 @@ static void history_put(struct buffer *b, const double *sums, const char *const 
     json_key_number(b, "step_seconds", SERIES_STEP_S);
     put_open(b, "times", '[');
     for (int i = first; i < SERIES_STEPS; i++)
-        put_time(b, NULL, last_ms - (SERIES_STEPS - 1 - i) * step_ms);
+        put_time(b, nullptr, last_ms - (SERIES_STEPS - 1 - i) * step_ms);
     json_close(b, ']');
-    for (int m = 0; m < MEASURES && names[m] != NULL; m++) {
+    for (int m = 0; m < MEASURES && names[m] != nullptr; m++) {
         put_open(b, names[m], '[');
         FOR_EACH (sum, sums + m * SERIES_STEPS + first, SERIES_STEPS - first)
-            put_real(b, NULL, *sum);
+            put_real(b, nullptr, *sum);
         json_close(b, ']');
     }
     json_close(b, '}');
@@ -58,7 +58,7 @@ static double *sums_of(struct call *c, const struct inspect_broker_request *in, 
         *sum = SERIES_UNKNOWN;
     FOR_EACH (ask, asks, c->img->brokers_count) {
         const struct inspect_broker_response *out = ask->out;
-        if (out != NULL && out->history_count >= VALUES && (broker < 0 || broker == ask->node))
+        if (out != nullptr && out->history_count >= VALUES && (broker < 0 || broker == ask->node))
             for (int i = 0; i < VALUES; i++)
                 share_add(&sums[i], out->history[i]);
     }
@@ -73,9 +73,9 @@ void route_history(struct call *c)
     struct slice group = argument_scalar(c, json_get(c->query, "group"));
     struct inspect_broker_request in = {.history_of = HISTORY_BROKER};
     int32_t broker = argument_broker(c);
-    if (topic != NULL && !slice_is_null(group))
+    if (topic != nullptr && !slice_is_null(group))
         call_invalid(c, "Ask for a topic or for a group, not for both.");
-    else if (topic != NULL)
+    else if (topic != nullptr)
         in = (struct inspect_broker_request){.history_of = HISTORY_TOPIC,
                                              .history_name = topic->name};
     else if (slice_is_null(group))

@@ -100,8 +100,8 @@ static bool reading_begin(struct topic_search *h, const char *operation)
         topic_search_stop(h);
         return false;
     }
-    for (const struct json *q = c->query->first; q != NULL; q = q->next) {
-        bool hidden = memchr(q->key.data, '.', q->key.size) != NULL; /* a header */
+    for (const struct json *q = c->query->first; q != nullptr; q = q->next) {
+        bool hidden = memchr(q->key.data, '.', q->key.size) != nullptr; /* a header */
         FOR_EACH (filter, FILTERS, ARRAY_COUNT(FILTERS))
             hidden = hidden || slice_equals_text(q->key, *filter);
         buffer_printf(&asked, "%s" SLICE_FMT "=" SLICE_FMT, asked.size > 0 ? " " : "",
@@ -129,7 +129,7 @@ void route_messages(struct call *c)
         !reading_begin(&h, "Search"))
         return;
     h.in.cut_bytes = cut_read(c);
-    if (after != NULL)
+    if (after != nullptr)
         topic_search_cursor_read(&h, after->text);
     const char *stopped = topic_search_run(&h, limit > 0 ? limit : LIMIT_USUAL, SEARCH_MS);
     if (!text_charge(&h)) {

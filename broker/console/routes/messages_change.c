@@ -35,12 +35,12 @@ void route_send(struct call *c)
     const struct json *list = argument(c, "headers");
     to.index = argument_partition(c, to.topic);
     int64_t timestamp = argument_whole(c, argument(c, "timestamp"), 0, INT64_MAX);
-    if (c->body == NULL || record_json_bytes(&c->arena, argument(c, "key"), &key) < 0 ||
+    if (c->body == nullptr || record_json_bytes(&c->arena, argument(c, "key"), &key) < 0 ||
         record_json_bytes(&c->arena, argument(c, "value"), &value) < 0)
         call_invalid(c, "The body needs \"key\" and \"value\": each a string, null, or "
                         "{\"base64\":\"...\"}. JSON goes into a string.");
     int count = record_json_headers(&c->arena, list, &headers);
-    if (count < 0 || (list != NULL && list->kind != JSON_LIST))
+    if (count < 0 || (list != nullptr && list->kind != JSON_LIST))
         call_invalid(c, "\"headers\" has to be a list such as [[\"name\",\"value\"]].");
     for (enum sr_part part = SR_KEY; part < SR_PARTS && call_ok(c); part++)
         if (subject_encode(c, to.topic->name, part, part == SR_KEY ? &key : &value))
@@ -72,8 +72,8 @@ static void leader_delete(struct call *c, int32_t node, const struct spot *spots
             topic.partitions[topic.partitions_count++] =
                 (struct delete_records_partition){.partition_index = p->index, .offset = p->offset};
     const struct delete_records_response *out =
-        topic.partitions_count > 0 ? ask_node(c, node, API_DELETE_RECORDS, &in) : NULL;
-    if (out != NULL && ask_has(c, out->topics_count, 1))
+        topic.partitions_count > 0 ? ask_node(c, node, API_DELETE_RECORDS, &in) : nullptr;
+    if (out != nullptr && ask_has(c, out->topics_count, 1))
         FOR_EACH (p, out->topics->partitions, out->topics->partitions_count)
             call_check(c, p->error_code, SLICE_NULL);
 }
@@ -109,7 +109,7 @@ static void keys_find(struct call *c, const struct spot *spots, size_t count, st
                 continue;
             if (slice_is_null(hit->value) || hit->offset >= spots[i].offset)
                 map_remove(&keys[i], hit->key);
-            else if (map_put(&keys[i], hit->key, c) == NULL)
+            else if (map_put(&keys[i], hit->key, c) == nullptr)
                 bytes += hit->key.size + KEY_BYTES_MORE;
         }
     } while (topic_search_again(&h, false));

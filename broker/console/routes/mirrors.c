@@ -6,7 +6,7 @@ void route_mirrors(struct call *c)
 {
     const struct describe_mirrors_response *out =
         ask_here(c, API_DESCRIBE_MIRRORS, &(struct describe_mirrors_request){0});
-    if (out == NULL || !call_check(c, out->error_code, out->error_message))
+    if (out == nullptr || !call_check(c, out->error_code, out->error_message))
         return;
     json_open(&c->out, '{');
     put_open(&c->out, "items", '[');

@@ -57,7 +57,7 @@ static bool is_wanted(const struct image_partition *p, int state, int32_t broker
 
 void route_partitions(struct call *c)
 {
-    struct page page = page_start(c, NULL);
+    struct page page = page_start(c, nullptr);
     struct map wanted = {0};
     const struct image_topic *only = argument_topic(c);
     int32_t index = argument_partition(c, only),
@@ -65,7 +65,7 @@ void route_partitions(struct call *c)
     int state = argument_choice(c, "state", "good, moving, behind, offline");
     FOR_EACH (each, c->img->topics, c->img->topics_count) {
         const struct image_topic *topic = *each;
-        if ((only != NULL && topic != only) || !page_wants(&page, topic->name) ||
+        if ((only != nullptr && topic != only) || !page_wants(&page, topic->name) ||
             !call_may(c, ACL_TOPIC, topic->name, ACL_DESCRIBE))
             continue;
         for (int32_t i = 0; i < topic->partitions_count; i++)
@@ -90,7 +90,7 @@ void route_elect(struct call *c)
     const struct image_topic *topic = argument_topic(c);
     int32_t index = argument_partition(c, topic), elected = 0;
     struct elect_leaders_topic_partition named = {0};
-    if (topic != NULL) {
+    if (topic != nullptr) {
         named.topic = topic->name;
         named.partitions = CALL_ARRAY(c, int32_t, topic->partitions_count);
         for (int32_t i = 0; i < topic->partitions_count; i++)
@@ -98,10 +98,10 @@ void route_elect(struct call *c)
                 named.partitions[named.partitions_count++] = i;
     }
     struct elect_leaders_request in = {.topic_partitions = &named,
-                                       .topic_partitions_count = topic != NULL ? 1 : -1,
+                                       .topic_partitions_count = topic != nullptr ? 1 : -1,
                                        .timeout_ms = ASK_CHANGE_MS};
     const struct elect_leaders_response *out = ask_here(c, API_ELECT_LEADERS, &in);
-    if (out == NULL || !call_check(c, out->error_code, SLICE_NULL))
+    if (out == nullptr || !call_check(c, out->error_code, SLICE_NULL))
         return;
     FOR_EACH (t, out->replica_election_results, out->replica_election_results_count)
         FOR_EACH (p, t->partition_result, t->partition_result_count) {
@@ -119,11 +119,11 @@ void route_elect(struct call *c)
 static int32_t replicas_read(struct call *c, int32_t ids[IMAGE_REPLICAS_MAX])
 {
     const struct json *list = argument(c, "replicas");
-    const struct json *id = list != NULL && list->kind == JSON_LIST ? list->first : NULL;
+    const struct json *id = list != nullptr && list->kind == JSON_LIST ? list->first : nullptr;
     int32_t count = 0;
-    for (; id != NULL && count < IMAGE_REPLICAS_MAX; id = id->next)
+    for (; id != nullptr && count < IMAGE_REPLICAS_MAX; id = id->next)
         ids[count++] = (int32_t)argument_whole(c, id, 0, INT32_MAX);
-    if (count == 0 || id != NULL)
+    if (count == 0 || id != nullptr)
         call_invalid(c, "\"replicas\" has to be a list of 1 to %d broker ids.", IMAGE_REPLICAS_MAX);
     return count;
 }
@@ -143,7 +143,7 @@ void route_move(struct call *c)
                                                        .topics_count = 1};
     const struct alter_partition_reassignments_response *out =
         ask_here(c, API_ALTER_PARTITION_REASSIGNMENTS, &in);
-    if (out == NULL || !call_check(c, out->error_code, out->error_message))
+    if (out == nullptr || !call_check(c, out->error_code, out->error_message))
         return;
     FOR_EACH (t, out->responses, out->responses_count)
         FOR_EACH (result, t->partitions, t->partitions_count)

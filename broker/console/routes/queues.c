@@ -10,7 +10,7 @@ static const struct describe_queues_response *queues_ask(struct call *c, struct 
 {
     const struct describe_queues_response *out =
         ask_here(c, API_DESCRIBE_QUEUES, &(struct describe_queues_request){.group = name});
-    return out != NULL && call_check(c, out->error_code, out->error_message) ? out : NULL;
+    return out != nullptr && call_check(c, out->error_code, out->error_message) ? out : nullptr;
 }
 
 static void figures_put(struct buffer *b, const struct queue_row *rows, int32_t count)
@@ -47,8 +47,8 @@ void route_queues(struct call *c)
 {
     struct page page = page_start(c, "name, -name, available, -available");
     const struct describe_queues_response *out =
-        shares_enabled(c->img) ? queues_ask(c, SLICE_NULL) : NULL;
-    for (int32_t i = 0; out != NULL && i < out->queues_count; i++) {
+        shares_enabled(c->img) ? queues_ask(c, SLICE_NULL) : nullptr;
+    for (int32_t i = 0; out != nullptr && i < out->queues_count; i++) {
         const struct describe_queues_queue *q = &out->queues[i];
         if (!page_wants(&page, q->group))
             continue;
@@ -70,7 +70,7 @@ void route_queue(struct call *c)
 {
     const struct describe_queues_response *out = queues_ask(c, argument_text(c, "group"));
     struct buffer *b = &c->out;
-    if (out == NULL || !ask_has(c, out->queues_count, 1))
+    if (out == nullptr || !ask_has(c, out->queues_count, 1))
         return;
     queue_open(b, out->queues, out->rows);
     put_open(b, "member_list", '[');
@@ -106,10 +106,10 @@ void route_queue_pause(struct call *c)
                                                        &config, 1};
     struct incremental_alter_configs_request in = {.resources = &group, .resources_count = 1};
     if (!call_needs(c, ACL_GROUP, group.resource_name, ACL_ALTER_CONFIGS) ||
-        queues_ask(c, group.resource_name) == NULL)
+        queues_ask(c, group.resource_name) == nullptr)
         return;
     const struct incremental_alter_configs_response *out =
         ask_here(c, API_INCREMENTAL_ALTER_CONFIGS, &in);
-    if (out != NULL && ask_has(c, out->responses_count, 1))
+    if (out != nullptr && ask_has(c, out->responses_count, 1))
         call_check(c, out->responses->error_code, out->responses->error_message);
 }

@@ -45,11 +45,11 @@ static void quota_put(struct call *c, const struct quota *q)
 
 void route_quotas(struct call *c)
 {
-    struct page page = page_start(c, NULL);
+    struct page page = page_start(c, nullptr);
     struct describe_client_quotas_request in = {0};
     const struct describe_client_quotas_response *out =
         ask_here(c, API_DESCRIBE_CLIENT_QUOTAS, &in);
-    if (out == NULL || !call_check(c, out->error_code, out->error_message))
+    if (out == nullptr || !call_check(c, out->error_code, out->error_message))
         return;
     FOR_EACH (entry, out->entries, MAX(out->entries_count, 0))
         FOR_EACH (value, entry->values, entry->values_count) {
@@ -68,19 +68,20 @@ static const struct json *members_needed(struct call *c, const char *name)
 {
     const struct json *map = argument(c, name);
     int count = 0;
-    for (const struct json *it = map != NULL ? map->first : NULL; it != NULL; it = it->next)
+    for (const struct json *it = map != nullptr ? map->first : nullptr; it != nullptr;
+         it = it->next)
         count++;
     if (count > 0 && count <= KEYS_MAX && map->kind == JSON_MAP)
         return map->first;
     call_invalid(c, "\"%s\" has to be an object with 1 to %d keys.", name, KEYS_MAX);
-    return NULL;
+    return nullptr;
 }
 
 static struct alter_client_quotas_op op_read(struct call *c, const struct json *member)
 {
     struct alter_client_quotas_op op = {.key = member->key, .remove = member->kind == JSON_NULL};
     struct slice text = argument_scalar(c, member);
-    char *end = NULL;
+    char *end = nullptr;
     if (op.remove)
         return op;
     op.value = text.size > 0 ? strtod((const char *)text.data, &end) : 0;
@@ -94,14 +95,14 @@ void route_quota_change(struct call *c)
     struct alter_client_quotas_entity parts[KEYS_MAX];
     struct alter_client_quotas_op ops[KEYS_MAX];
     struct alter_client_quotas_entry entry = {.entity = parts, .ops = ops};
-    for (const struct json *it = members_needed(c, "entity"); it != NULL; it = it->next)
+    for (const struct json *it = members_needed(c, "entity"); it != nullptr; it = it->next)
         parts[entry.entity_count++] = (struct alter_client_quotas_entity){
             .entity_type = it->key, .entity_name = argument_scalar(c, it)};
-    for (const struct json *it = members_needed(c, "quotas"); it != NULL; it = it->next)
+    for (const struct json *it = members_needed(c, "quotas"); it != nullptr; it = it->next)
         ops[entry.ops_count++] = op_read(c, it);
     struct alter_client_quotas_request in = {
         .entries = &entry, .entries_count = 1, .validate_only = argument_flag(c, "dry_run", false)};
     const struct alter_client_quotas_response *out = ask_here(c, API_ALTER_CLIENT_QUOTAS, &in);
-    if (out != NULL && ask_has(c, out->entries_count, 1))
+    if (out != nullptr && ask_has(c, out->entries_count, 1))
         call_check(c, out->entries->error_code, out->entries->error_message);
 }

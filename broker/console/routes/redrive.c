@@ -17,14 +17,14 @@ static struct spot spot_of(const struct call *c, const struct letter_source *sou
 {
     /* An undeleted topic may have another name. */
     const struct image_topic *same = image_find_topic_by_id(c->img, source->topic_id);
-    return (struct spot){.topic = same != NULL ? same : image_find_topic(c->img, source->topic),
+    return (struct spot){.topic = same != nullptr ? same : image_find_topic(c->img, source->topic),
                          .index = source->partition};
 }
 
 static int16_t on_find(void *call, const struct letter_source *source, struct uuid *topic_id)
 {
     struct spot to = spot_of(call, source);
-    if (to.topic == NULL || image_find_partition(to.topic, to.index) == NULL)
+    if (to.topic == nullptr || image_find_partition(to.topic, to.index) == nullptr)
         return ERR_GROUP_ID_NOT_FOUND;
     *topic_id = to.topic->id;
     return spot_leader(&to) < 0 ? ERR_LEADER_NOT_AVAILABLE : ERR_NONE;
@@ -33,7 +33,7 @@ static int16_t on_find(void *call, const struct letter_source *source, struct uu
 static struct slice origins_of(struct call *c, const struct letter_source *source)
 {
     const struct image_topic *topic = spot_of(c, source).topic;
-    return topic != NULL ? image_topic_config(topic, SLICE(REDRIVE_ORIGINS)) : SLICE_NULL;
+    return topic != nullptr ? image_topic_config(topic, SLICE(REDRIVE_ORIGINS)) : SLICE_NULL;
 }
 
 static int16_t on_origins(void *call, const struct letter_source *source, struct slice *out)
@@ -49,7 +49,7 @@ static int16_t on_ask(void *call, const struct letter_source *source,
     struct spot to = spot_of(c, source);
     const struct redrive_shares_response *got =
         ask_node(c, spot_leader(&to), API_REDRIVE_SHARES, in);
-    if (got == NULL)
+    if (got == nullptr)
         return (int16_t)c->error;
     *out = *got;
     return got->error_code;
@@ -105,7 +105,7 @@ static void turn_ask(struct call *c, struct slice group, int64_t turn, bool ends
     enum error_code before = c->error;
     c->error = ends ? ERR_NONE : before; /* a call that has failed asks nobody */
     ask_all(c, API_REDRIVE_SHARES, &ask, 1, ASK_WAIT_MS);
-    int16_t err = ask.out != NULL ? redrive_turn_error(ask.out) : (int16_t)ask.err;
+    int16_t err = ask.out != nullptr ? redrive_turn_error(ask.out) : (int16_t)ask.err;
     if (ends)
         c->error = before;
     else
@@ -145,7 +145,7 @@ static void place_commit(struct topic_search *h, const struct group_facts *place
             all[topic.partitions_count++] = *p;
     const struct offset_commit_response *out =
         ask_node(c, place->coordinator, API_OFFSET_COMMIT, &in);
-    if (out != NULL && ask_has(c, out->topics_count, 1))
+    if (out != nullptr && ask_has(c, out->topics_count, 1))
         FOR_EACH (p, out->topics->partitions, out->topics->partitions_count)
             call_check(c, p->error_code, SLICE_NULL);
 }
@@ -177,7 +177,7 @@ void route_redrive(struct call *c)
     bool takes_turn = !dry_run && call_ok(c);
     if (takes_turn)
         turn_ask(c, group, turn, false);
-    if (after != NULL)
+    if (after != nullptr)
         topic_search_cursor_read(&h, after->text);
     if (goes_on)
         place_read(&h, &place);

@@ -10,12 +10,12 @@ static struct spot *spots_choose(struct call *c, const struct group_facts *g, bo
 {
     const struct image_topic *topic = argument_topic(c);
     int32_t only = argument_partition(c, topic);
-    bool whole = topic != NULL && !shifts && call_ok(c);
+    bool whole = topic != nullptr && !shifts && call_ok(c);
     *count = 0;
     struct spot *spots =
         whole ? spots_for(c, topic, only, count) : CALL_ARRAY(c, struct spot, g->offsets.count);
     FOR_EACH (o, g->offsets.items, g->offsets.count) {
-        if ((topic != NULL && o->topic != topic) || (only >= 0 && o->index != only) ||
+        if ((topic != nullptr && o->topic != topic) || (only >= 0 && o->index != only) ||
             (shifts && o->committed < 0))
             continue;
         struct spot *p = whole ? &spots[o->index - spots->index] : &spots[(*count)++];
@@ -49,7 +49,7 @@ static void commit(struct call *c, const struct group_facts *g, const struct spo
         next++;
     }
     const struct offset_commit_response *out = ask_node(c, g->coordinator, API_OFFSET_COMMIT, &in);
-    if (out == NULL)
+    if (out == nullptr)
         return;
     FOR_EACH (t, out->topics, out->topics_count)
         FOR_EACH (p, t->partitions, t->partitions_count)
@@ -67,7 +67,7 @@ static void change_put(struct buffer *b, const struct spot *p)
     if (p->committed >= 0)
         json_key_number(b, "difference", p->offset - p->committed);
     else
-        put_word(b, "difference", NULL);
+        put_word(b, "difference", nullptr);
     json_close(b, '}');
 }
 
@@ -80,7 +80,7 @@ void route_reset(struct call *c)
     argument_needed(c, "to");
     facts_members(c, &g, 1);
     /* A new group may get offsets before its first consumer starts. */
-    if (g.err != ERR_GROUP_ID_NOT_FOUND || argument(c, "topic") == NULL)
+    if (g.err != ERR_GROUP_ID_NOT_FOUND || argument(c, "topic") == nullptr)
         call_check(c, (int16_t)g.err, SLICE_NULL);
     if (g.members_count > 0 && !dry_run)
         call_check(c, ERR_NON_EMPTY_GROUP, SLICE_NULL);

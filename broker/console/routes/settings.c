@@ -13,8 +13,8 @@ static struct slice default_of_topic(struct call *c, const struct describe_confi
     const struct topic_config *known = topic_config_find(s->name);
     struct config_node node = topic_config_node(c->parts->config);
     struct topic_config_layer layers[TOPIC_CONFIG_LAYERS_MAX] = {0};
-    if (known != NULL && !s->is_sensitive)
-        topic_config_layers(c->img, NULL, known, &node, layers);
+    if (known != nullptr && !s->is_sensitive)
+        topic_config_layers(c->img, nullptr, known, &node, layers);
     return arena_copy(&c->arena, layers[0].value);
 }
 
@@ -53,7 +53,7 @@ static void settings_list(struct call *c, int32_t node, int8_t type, struct slic
                                           .include_synonyms = !of_topic,
                                           .include_documentation = true};
     const struct describe_configs_response *out = ask_node(c, node, API_DESCRIBE_CONFIGS, &in);
-    if (out == NULL || !ask_has(c, out->results_count, 1) ||
+    if (out == nullptr || !ask_has(c, out->results_count, 1) ||
         !call_check(c, out->results->error_code, out->results->error_message))
         return;
     json_open(&c->out, '{');
@@ -82,14 +82,14 @@ const struct json *settings_given(struct call *c)
 {
     const struct json *map = argument(c, "settings");
     int count = 0;
-    if (map == NULL)
-        return NULL;
-    for (const struct json *s = map->first; s != NULL; s = s->next)
+    if (map == nullptr)
+        return nullptr;
+    for (const struct json *s = map->first; s != nullptr; s = s->next)
         count++;
     if (map->kind == JSON_MAP && count <= SETTINGS_MAX)
         return map->first;
     call_invalid(c, "\"settings\" has to be an object with at most %d keys.", SETTINGS_MAX);
-    return NULL;
+    return nullptr;
 }
 
 static void settings_change(struct call *c, int32_t node, int8_t type, struct slice name,
@@ -99,7 +99,7 @@ static void settings_change(struct call *c, int32_t node, int8_t type, struct sl
         .resource_type = type,
         .resource_name = name,
         .configs = incremental_alter_configs_config_array(&c->arena, SETTINGS_MAX)};
-    for (const struct json *s = settings_given(c); s != NULL; s = s->next)
+    for (const struct json *s = settings_given(c); s != nullptr; s = s->next)
         resource.configs[resource.configs_count++] = (struct incremental_alter_configs_config){
             .name = s->key,
             .config_operation = s->kind == JSON_NULL ? CONFIG_DELETE : CONFIG_SET,
@@ -108,7 +108,7 @@ static void settings_change(struct call *c, int32_t node, int8_t type, struct sl
         .resources = &resource, .resources_count = 1, .validate_only = dry_run};
     const struct incremental_alter_configs_response *out =
         ask_node(c, node, API_INCREMENTAL_ALTER_CONFIGS, &in);
-    if (out != NULL && ask_has(c, out->responses_count, 1))
+    if (out != nullptr && ask_has(c, out->responses_count, 1))
         call_check(c, out->responses->error_code, out->responses->error_message);
 }
 
@@ -122,7 +122,7 @@ void settings_change_topic(struct call *c, bool dry_run)
 void route_broker_change(struct call *c)
 {
     int32_t id = argument_broker(c);
-    if (argument(c, "settings") == NULL)
+    if (argument(c, "settings") == nullptr)
         call_invalid(c, "The body needs \"settings\".");
     settings_change(c, id >= 0 ? id : c->parts->self->id, CONFIG_RESOURCE_BROKER,
                     id >= 0 ? arena_printf(&c->arena, "%d", id) : SLICE(""),

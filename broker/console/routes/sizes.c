@@ -8,7 +8,7 @@ const struct topic_sizes *sizes_want(struct call *c, struct map *wanted,
                                      const struct image_topic *topic)
 {
     struct topic_sizes *t = map_find(wanted, MAP_KEY(topic->id));
-    if (t != NULL)
+    if (t != nullptr)
         return t;
     t = CALL_ARRAY(c, struct topic_sizes, 1);
     *t = (struct topic_sizes){
@@ -40,7 +40,7 @@ static void topic_take(struct topic_sizes *t, int32_t node, const struct inspect
     share_add(&t->rates.records_in, told->rates.records_in);
     FOR_EACH (r, told->replicas, told->replicas_count) {
         const struct image_partition *p = image_find_partition(t->topic, r->partition);
-        if (p == NULL)
+        if (p == nullptr)
             continue;
         struct partition_sizes *s = &t->partitions[r->partition];
         if (p->leader == node)
@@ -63,9 +63,9 @@ void sizes_gather(struct call *c, struct map *wanted)
     const struct ask *asks = ask_brokers(c, &in);
     FOR_EACH (ask, asks, c->img->brokers_count) {
         const struct inspect_broker_response *out = ask->out;
-        for (int32_t i = 0; out != NULL && i < out->topics_count; i++) {
+        for (int32_t i = 0; out != nullptr && i < out->topics_count; i++) {
             struct topic_sizes *t = map_find(wanted, MAP_KEY(out->topics[i].topic_id));
-            if (t != NULL)
+            if (t != nullptr)
                 topic_take(t, ask->node, &out->topics[i], with_bytes);
         }
     }

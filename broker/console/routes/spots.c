@@ -32,8 +32,8 @@ static void leader_ask(struct call *c, int32_t node, struct spot *spots, size_t 
             .name = p->topic->name, .partitions = asked, .partitions_count = 1};
     }
     const struct list_offsets_response *out =
-        in.topics_count > 0 ? ask_node(c, node, API_LIST_OFFSETS, &in) : NULL;
-    if (out == NULL || !ask_has(c, out->topics_count, in.topics_count))
+        in.topics_count > 0 ? ask_node(c, node, API_LIST_OFFSETS, &in) : nullptr;
+    if (out == nullptr || !ask_has(c, out->topics_count, in.topics_count))
         return;
     const struct list_offsets_topic_result *told = out->topics;
     FOR_EACH (p, spots, count)
@@ -68,7 +68,7 @@ static int64_t offset_of(const struct spot *p, struct position position)
 bool spots_locate(struct call *c, struct spot *spots, size_t count, struct position position)
 {
     FOR_EACH (p, spots, count)
-        if (image_find_broker(c->img, spot_leader(p)) == NULL)
+        if (image_find_broker(c->img, spot_leader(p)) == nullptr)
             return call_fail(c, ERR_LEADER_NOT_AVAILABLE, SLICE_FMT "-%d has no leader.",
                              SLICE_ARG(p->topic->name), p->index);
     leaders_ask(c, spots, count, OFFSET_EARLIEST);
@@ -103,7 +103,7 @@ int64_t spot_send(struct call *c, const struct spot *to, struct batch_builder *b
         call_check(c, ERR_LEADER_NOT_AVAILABLE, SLICE_NULL);
     const struct produce_response *out = ask_node(c, spot_leader(to), API_PRODUCE, &in);
     buffer_deinit(&batch);
-    if (out == NULL || !ask_has(c, out->responses_count, 1) ||
+    if (out == nullptr || !ask_has(c, out->responses_count, 1) ||
         !ask_has(c, out->responses->partition_responses_count, 1))
         return -1;
     const struct produce_partition_result *result = out->responses->partition_responses;

@@ -64,24 +64,24 @@ static bool subject_check(struct call *c, struct slice subject)
 static void subject_open(struct call *c, struct slice name, const struct sr_version *v)
 {
     struct slice topic = topic_of(name);
-    bool has_topic = topic.size < name.size && image_find_topic(c->img, topic) != NULL &&
+    bool has_topic = topic.size < name.size && image_find_topic(c->img, topic) != nullptr &&
                      call_may(c, ACL_TOPIC, topic, ACL_DESCRIBE);
     json_open(&c->out, '{');
     json_key_text(&c->out, "name", name);
     json_key_text(&c->out, "topic", has_topic ? topic : SLICE_NULL);
-    put_count(&c->out, "version", v != NULL ? v->version : -1);
-    put_count(&c->out, "id", v != NULL ? v->id : -1);
-    json_key_text(&c->out, "type", v != NULL ? v->type : SLICE_NULL);
+    put_count(&c->out, "version", v != nullptr ? v->version : -1);
+    put_count(&c->out, "id", v != nullptr ? v->id : -1);
+    json_key_text(&c->out, "type", v != nullptr ? v->type : SLICE_NULL);
 }
 
 void route_subjects(struct call *c)
 {
-    struct page page = page_start(c, NULL);
+    struct page page = page_start(c, nullptr);
     struct sr_session s = session_of(c);
-    const struct slice *names = NULL;
+    const struct slice *names = nullptr;
     size_t count = 0, before = c->arena.used_bytes;
     if (call_ok(c) && home_of(c) != SCHEMAS_NOWHERE &&
-        (names = sr_subjects(&s, false, &count)) == NULL)
+        (names = sr_subjects(&s, false, &count)) == nullptr)
         refusal_take(c, &s);
     if (!call_charge(c, c->arena.used_bytes - before))
         return;
@@ -95,7 +95,7 @@ void route_subjects(struct call *c)
         /* An external registry would get a request for each row. */
         bool known =
             home_of(c) == SCHEMAS_OWN && sr_version_get(&s, row->name, SR_LATEST, false, &v);
-        subject_open(c, row->name, known ? &v : NULL);
+        subject_open(c, row->name, known ? &v : nullptr);
         json_close(&c->out, '}');
         call_scratch_end(c, kept);
     }
@@ -112,7 +112,7 @@ void route_subject(struct call *c)
     if (!subject_check(c, name))
         return;
     const int32_t *versions = sr_versions(&s, name, false, &count);
-    if (versions == NULL || !sr_version_get(&s, name, version, false, &v)) {
+    if (versions == nullptr || !sr_version_get(&s, name, version, false, &v)) {
         refusal_take(c, &s);
         return;
     }

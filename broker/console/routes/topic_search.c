@@ -22,16 +22,16 @@ static void filters_read(struct call *c, struct search_records_request *in)
     in->text = argument_text(c, "text");
     in->json = argument_text(c, "json");
     in->uncommitted = argument_flag(c, "uncommitted", false);
-    for (const struct json *q = c->query->first; q != NULL; q = q->next)
+    for (const struct json *q = c->query->first; q != nullptr; q = q->next)
         count++;
     in->headers = search_records_header_array(&c->arena, count);
     size_t skip = strlen(HEADER);
-    for (const struct json *q = c->query->first; q != NULL; q = q->next)
+    for (const struct json *q = c->query->first; q != nullptr; q = q->next)
         if (q->key.size > skip && memcmp(q->key.data, HEADER, skip) == 0)
             in->headers[in->headers_count++] = (struct search_records_header){
                 slice_of(q->key.data + skip, q->key.size - skip), q->text};
     struct filter *tried = filter_new(&c->arena, in, &why);
-    if (tried == NULL)
+    if (tried == nullptr)
         call_check(c, ERR_INVALID_REQUEST, why);
     filter_free(tried);
 }
@@ -151,15 +151,15 @@ static void round_run(struct topic_search *h)
     const struct image_topic *topic = image_find_topic_by_id(img, h->in.topic_id);
     struct ask *asks = CALL_ARRAY(c, struct ask, h->parts.count);
     h->in.bound = h->selection.bound;
-    size_t count = topic != NULL ? asks_make(h, topic, asks) : 0;
-    if (topic == NULL)
+    size_t count = topic != nullptr ? asks_make(h, topic, asks) : 0;
+    if (topic == nullptr)
         call_check(c, ERR_UNKNOWN_TOPIC_ID, SLICE_NULL);
     image_unref(img);
     ask_all(c, API_SEARCH_RECORDS, asks, count, ROUND_MS);
     FOR_EACH (ask, asks, count) {
         const struct search_records_response *out = ask->out;
-        if (out == NULL || out->error_code != ERR_NONE)
-            failure_take(h, ask->in, out != NULL ? out->error_code : (int16_t)ask->err);
+        if (out == nullptr || out->error_code != ERR_NONE)
+            failure_take(h, ask->in, out != nullptr ? out->error_code : (int16_t)ask->err);
         else
             answer_take(h, out);
     }
@@ -217,7 +217,7 @@ bool topic_search_again(struct topic_search *h, bool follow)
     }
     struct image *img = quorum_image(h->call->parts->quorum);
     const struct image_topic *topic = image_find_topic_by_id(img, h->in.topic_id);
-    if (follow && topic != NULL)
+    if (follow && topic != nullptr)
         parts_add(h, topic->partitions_count, 0);
     image_unref(img);
     return any_is(h, PART_OPEN) && call_pause(h->call, idle ? PAUSE_MS : 0);

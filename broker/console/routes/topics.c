@@ -46,7 +46,7 @@ static void topic_put(struct call *c, const struct topic_sizes *t)
     json_key_number(b, "replication_factor", replicas);
     put_word(b, "state", health_name(worst, &verdict));
     if (!call_may(c, ACL_TOPIC, topic->name, ACL_DESCRIBE_CONFIGS))
-        put_word(b, "compacted", NULL);
+        put_word(b, "compacted", nullptr);
     else
         put_bool(b, "compacted",
                  topic_config_list_has(c->img, topic, "cleanup.policy", "compact", &node));
@@ -91,7 +91,7 @@ void route_topics(struct call *c)
 void route_topic(struct call *c)
 {
     struct page_row row = {.item = argument_topic(c)};
-    if (row.item == NULL)
+    if (row.item == nullptr)
         return;
     rows_measure(c, &row, 1);
     topic_put(c, row.item);
@@ -106,7 +106,7 @@ void route_topic_create(struct call *c)
         .num_partitions = argument_number(c, "partitions", -1, INT32_MAX),
         .replication_factor = (int16_t)argument_number(c, "replication_factor", -1, INT16_MAX),
         .configs = create_topics_config_array(&c->arena, SETTINGS_MAX)};
-    for (const struct json *s = settings_given(c); s != NULL; s = s->next)
+    for (const struct json *s = settings_given(c); s != nullptr; s = s->next)
         topic.configs[topic.configs_count++] =
             (struct create_topics_config){s->key, argument_scalar(c, s)};
     struct create_topics_request in = {.topics = &topic,
@@ -114,7 +114,7 @@ void route_topic_create(struct call *c)
                                        .timeout_ms = ASK_CHANGE_MS,
                                        .validate_only = argument_flag(c, "dry_run", false)};
     const struct create_topics_response *out = ask_here(c, API_CREATE_TOPICS, &in);
-    if (out == NULL || !ask_has(c, out->topics_count, 1) ||
+    if (out == nullptr || !ask_has(c, out->topics_count, 1) ||
         !call_check(c, out->topics->error_code, out->topics->error_message))
         return;
     json_open(&c->out, '{');
@@ -132,14 +132,14 @@ static void partitions_add(struct call *c, bool dry_run)
     struct create_partitions_request in = {
         .topics = &topic, .topics_count = 1, .timeout_ms = ASK_CHANGE_MS, .validate_only = dry_run};
     const struct create_partitions_response *out = ask_here(c, API_CREATE_PARTITIONS, &in);
-    if (out != NULL && ask_has(c, out->results_count, 1))
+    if (out != nullptr && ask_has(c, out->results_count, 1))
         call_check(c, out->results->error_code, out->results->error_message);
 }
 
 void route_topic_change(struct call *c)
 {
     bool dry_run = argument_flag(c, "dry_run", false);
-    bool grows = argument(c, "partitions") != NULL, sets = argument(c, "settings") != NULL;
+    bool grows = argument(c, "partitions") != nullptr, sets = argument(c, "settings") != nullptr;
     if (!grows && !sets)
         call_invalid(c, "The body needs \"partitions\" or \"settings\".");
     if (grows && sets && !dry_run)
@@ -157,6 +157,6 @@ void route_topic_delete(struct call *c)
     struct delete_topics_request in = {
         .topics = &topic, .topics_count = 1, .timeout_ms = ASK_CHANGE_MS};
     const struct delete_topics_response *out = ask_here(c, API_DELETE_TOPICS, &in);
-    if (out != NULL && ask_has(c, out->responses_count, 1))
+    if (out != nullptr && ask_has(c, out->responses_count, 1))
         call_check(c, out->responses->error_code, out->responses->error_message);
 }

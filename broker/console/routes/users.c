@@ -6,12 +6,12 @@
 
 void route_users(struct call *c)
 {
-    struct page page = page_start(c, NULL);
+    struct page page = page_start(c, nullptr);
     struct describe_user_scram_credentials_request in = {.users_count = -1};
     const struct describe_user_scram_credentials_response *out =
         ask_here(c, API_DESCRIBE_USER_SCRAM_CREDENTIALS, &in);
     struct buffer *b = &c->out;
-    if (out == NULL || !call_check(c, out->error_code, out->error_message))
+    if (out == nullptr || !call_check(c, out->error_code, out->error_message))
         return;
     FOR_EACH (user, out->results, out->results_count)
         page_add(&page, user->user, 0, user);
@@ -22,7 +22,8 @@ void route_users(struct call *c)
         json_key_text(b, "name", user->user);
         put_open(b, "mechanisms", '[');
         FOR_EACH (info, user->credential_infos, user->credential_infos_count)
-            put_word(b, NULL, info->mechanism == SCRAM_SHA_256 ? "SCRAM-SHA-256" : "SCRAM-SHA-512");
+            put_word(b, nullptr,
+                     info->mechanism == SCRAM_SHA_256 ? "SCRAM-SHA-256" : "SCRAM-SHA-512");
         json_close(b, ']');
         json_close(b, '}');
     }
@@ -68,8 +69,8 @@ static void user_replace(struct call *c, struct slice password, int only)
                 (struct alter_user_scram_credentials_deletion){.name = name, .mechanism = m};
     }
     const struct alter_user_scram_credentials_response *out =
-        call_ok(c) ? ask_here(c, API_ALTER_USER_SCRAM_CREDENTIALS, &in) : NULL;
-    if (out != NULL && ask_has(c, out->results_count, 1))
+        call_ok(c) ? ask_here(c, API_ALTER_USER_SCRAM_CREDENTIALS, &in) : nullptr;
+    if (out != nullptr && ask_has(c, out->results_count, 1))
         call_check(c, out->results->error_code, out->results->error_message);
 }
 
@@ -84,7 +85,7 @@ void route_user_delete(struct call *c)
     struct disconnect_user_request in = {argument_text(c, "user")};
     user_replace(c, SLICE_NULL, 0);
     const struct disconnect_user_response *out = ask_here(c, API_DISCONNECT_USER, &in);
-    if (out != NULL && out->error_code != ERR_INVALID_REQUEST) /* a user called ANONYMOUS */
+    if (out != nullptr && out->error_code != ERR_INVALID_REQUEST) /* a user called ANONYMOUS */
         call_check(c, out->error_code,
                    SLICE("The user is deleted, but may still have connections or tokens. "
                          "millrace user disconnect ends them."));

@@ -43,7 +43,7 @@ static struct property *find(const struct settings *s, const char *key)
     FOR_EACH (it, s->all.list.items, s->all.list.count)
         if (strcmp(it->key, key) == 0)
             return it;
-    return NULL;
+    return nullptr;
 }
 
 void settings_put(struct settings *s, const char *key, const char *value)
@@ -51,8 +51,8 @@ void settings_put(struct settings *s, const char *key, const char *value)
     const char *name = setting_name(key), *dot = strrchr(name, '.');
     struct slice text = slice_from_text(value);
     char *copy =
-        slice_to_text(dot != NULL && strcmp(dot, ".password") == 0 ? text : slice_trim(text));
-    if (find(s, name) == NULL)
+        slice_to_text(dot != nullptr && strcmp(dot, ".password") == 0 ? text : slice_trim(text));
+    if (find(s, name) == nullptr)
         vec_push(&s->all.list, (struct property){.key = mem_strdup(name)});
     struct property *it = find(s, name);
     free(it->value);
@@ -62,13 +62,13 @@ void settings_put(struct settings *s, const char *key, const char *value)
 const char *setting_or_empty(const struct settings *s, const char *key)
 {
     const struct property *found = find(s, key);
-    return found != NULL ? found->value : NULL;
+    return found != nullptr ? found->value : nullptr;
 }
 
 const char *setting(const struct settings *s, const char *key)
 {
     const char *value = setting_or_empty(s, key);
-    return value != NULL && *value != '\0' ? value : NULL;
+    return value != nullptr && *value != '\0' ? value : nullptr;
 }
 
 bool setting_is(const struct settings *s, const char *key, const char *words)
@@ -132,17 +132,17 @@ int settings_finish(struct settings *s, bool (*is_used)(const char *key), struct
         const char *error =
             providers_fill_in(&(struct providers){look_up, s}, it->value, &out, &variable);
         buffer_append(&out, "", 1);
-        if (error == NULL)
+        if (error == nullptr)
             settings_put(s, it->key, (const char *)out.data);
         buffer_deinit(&out);
-        if (error == NULL)
+        if (error == nullptr)
             continue;
         buffer_printf(why, "%s: cannot fill in " SLICE_FMT ": %s", it->key, SLICE_ARG(variable),
                       error);
         return -EINVAL;
     }
     const char *protocol = setting(s, "security.protocol");
-    if (protocol == NULL || setting_is(s, "security.protocol", PROTOCOLS))
+    if (protocol == nullptr || setting_is(s, "security.protocol", PROTOCOLS))
         return 0;
     return word_refuse("security.protocol", protocol, "known. Use one of: " PROTOCOLS, why);
 }
@@ -160,11 +160,12 @@ const char *settings_tls(struct settings *s, struct tls **out, struct buffer *wh
     const char *check = setting_or_empty(s, "ssl.endpoint.identification.algorithm");
     struct tls_client client = {
         look_up, s, .verifies = !setting_is(s, "enable.ssl.certificate.verification", "false,f,0"),
-        .checks_host = check == NULL || (*check != '\0' && strcasecmp(check, "none") != 0)};
+        .checks_host = check == nullptr || (*check != '\0' && strcasecmp(check, "none") != 0)};
     size_t said = why->size;
-    *out = NULL;
-    const char *wrong = settings_want_tls(s) ? tls_new_for_client(client, out, why) : NULL;
-    if (wrong == NULL || (strstr(wrong, ".key") == NULL && strstr(wrong, ".truststore") == NULL))
+    *out = nullptr;
+    const char *wrong = settings_want_tls(s) ? tls_new_for_client(client, out, why) : nullptr;
+    if (wrong == nullptr ||
+        (strstr(wrong, ".key") == nullptr && strstr(wrong, ".truststore") == nullptr))
         return wrong;
     /* librdkafka takes a password as it is written, and Java without the blanks around it. */
     bool changed = false;
@@ -190,8 +191,8 @@ bool settings_want_sasl(const struct settings *s)
 int settings_mechanism(const struct settings *s, const char **out, struct buffer *why)
 {
     const char *given = setting(s, "sasl.mechanism");
-    *out = !settings_want_sasl(s) ? NULL : given != NULL ? given : "SCRAM-SHA-512";
-    if (*out == NULL || names_have(SLICE(MECHANISMS), slice_from_text(*out)))
+    *out = !settings_want_sasl(s) ? nullptr : given != nullptr ? given : "SCRAM-SHA-512";
+    if (*out == nullptr || names_have(SLICE(MECHANISMS), slice_from_text(*out)))
         return 0;
     return word_refuse("sasl.mechanism", *out, "supported. Use one of: " MECHANISMS, why);
 }
@@ -211,7 +212,7 @@ static bool loose_take(struct settings *s, const char *line, const char *name, c
         const char *ends = *at == '"' ? "\"" : *at == '\'' ? "'" : "; \t\r\n";
         bool quoted = *at == *ends && *at != ';';
         buffer_clear(&value);
-        for (at += quoted; strchr(ends, *at) == NULL; at++) {
+        for (at += quoted; strchr(ends, *at) == nullptr; at++) {
             at += *at == '\\' && at[1] != '\0';
             buffer_append(&value, at, 1);
         }
@@ -236,12 +237,12 @@ static void token_option_take(struct settings *s, const struct jaas_option *opti
                                              {"ssl.truststore.password", "https.ca.password"},
                                              {"ssl.truststore.certificates", "https.ca.pem"}};
     FOR_EACH (known, OPTIONS, ARRAY_COUNT(OPTIONS))
-        if (strcmp(option->key, (*known)[0]) == 0 && setting(s, (*known)[1]) == NULL)
+        if (strcmp(option->key, (*known)[0]) == 0 && setting(s, (*known)[1]) == nullptr)
             settings_put(s, (*known)[1], option->value);
     if (strncmp(option->key, EXTENSION, strlen(EXTENSION)) != 0)
         return;
     struct buffer list = {0};
-    if (setting(s, EXTENSIONS) != NULL)
+    if (setting(s, EXTENSIONS) != nullptr)
         buffer_printf(&list, "%s,", setting(s, EXTENSIONS));
     buffer_printf(&list, "%s=%s", option->key + strlen(EXTENSION), option->value);
     buffer_append(&list, "", 1);
@@ -257,18 +258,18 @@ bool settings_want_token(const struct settings *s)
 int settings_jaas(const struct settings *s, const char *path, struct settings *to,
                   struct buffer *why)
 {
-    const char *line = setting(s, "sasl.jaas.config"), *error = NULL;
+    const char *line = setting(s, "sasl.jaas.config"), *error = nullptr;
     const char *module = settings_want_token(s)
                              ? "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule"
                          : setting_is(s, "sasl.mechanism", "PLAIN")
                              ? "org.apache.kafka.common.security.plain.PlainLoginModule"
                              : "org.apache.kafka.common.security.scram.ScramLoginModule";
     struct jaas j = {0};
-    if (line != NULL)
+    if (line != nullptr)
         error = jaas_read(&j, line);
-    else if (path != NULL)
+    else if (path != nullptr)
         error = jaas_file_read(&j, path, "KafkaClient", module);
-    FOR_EACH (option, j.options.items, error == NULL ? j.options.count : 0) {
+    FOR_EACH (option, j.options.items, error == nullptr ? j.options.count : 0) {
         if (settings_want_token(s))
             token_option_take(to, option);
         else if (strcmp(option->key, "username") == 0)
@@ -276,13 +277,14 @@ int settings_jaas(const struct settings *s, const char *path, struct settings *t
         else if (strcmp(option->key, "password") == 0)
             settings_put(to, "sasl.password", option->value);
     }
-    if (error != NULL && line != NULL && loose_take(to, line, "username", "sasl.username")) {
+    if (error != nullptr && line != nullptr && loose_take(to, line, "username", "sasl.username")) {
         loose_take(to, line, "password", "sasl.password");
         buffer_printf(why, "Java's clients would refuse this sasl.jaas.config: %s", error);
-        error = NULL;
+        error = nullptr;
     }
-    if (error != NULL)
-        buffer_printf(why, "cannot read %s: %s", line != NULL ? "sasl.jaas.config" : path, error);
+    if (error != nullptr)
+        buffer_printf(why, "cannot read %s: %s", line != nullptr ? "sasl.jaas.config" : path,
+                      error);
     jaas_deinit(&j);
-    return error == NULL ? 0 : -EINVAL;
+    return error == nullptr ? 0 : -EINVAL;
 }

@@ -8,7 +8,7 @@
 
 struct principal *principal_new(struct slice name, int32_t node)
 {
-    CHECK(memchr(name.data, '\0', name.size) == NULL);
+    CHECK(memchr(name.data, '\0', name.size) == nullptr);
     struct principal *p = mem_zalloc(sizeof(*p) + name.size + 1);
     snprintf(p->type, sizeof(p->type), "User");
     p->node = node;

@@ -26,7 +26,7 @@ struct principal_rules {
 static struct regex *compile(struct slice pattern)
 {
     struct regex *re;
-    return regex_new(REGEX_RULE, pattern, &re, NULL) == 0 ? re : NULL;
+    return regex_new(REGEX_RULE, pattern, &re, nullptr) == 0 ? re : nullptr;
 }
 
 /* --- Reading --- */
@@ -85,7 +85,7 @@ static bool rule_read(struct slice *rest, struct rule *r)
         r->letter_case = 'U';
     r->pattern = compile(pattern);
     r->replacement = slice_to_text(replacement);
-    return r->pattern != NULL && replacement_is_valid(r->replacement);
+    return r->pattern != nullptr && replacement_is_valid(r->replacement);
 }
 
 static bool rules_read(struct principal_rules *rules, struct slice rest)
@@ -107,12 +107,12 @@ static struct principal_rules *rules_new(const char *text,
                                          bool (*read)(struct principal_rules *, struct slice))
 {
     struct principal_rules *rules = mem_zalloc(sizeof(*rules));
-    if (text == NULL || *text == '\0')
+    if (text == nullptr || *text == '\0')
         text = "DEFAULT";
     if (read(rules, slice_from_text(text)))
         return rules;
     principal_rules_free(rules);
-    return NULL;
+    return nullptr;
 }
 
 struct principal_rules *principal_rules_new(const char *text)
@@ -122,7 +122,7 @@ struct principal_rules *principal_rules_new(const char *text)
 
 void principal_rules_free(struct principal_rules *rules)
 {
-    if (rules == NULL)
+    if (rules == nullptr)
         return;
     FOR_EACH (r, rules->items.items, rules->items.count) {
         regex_free(r->pattern);
@@ -187,7 +187,7 @@ static bool case_change(const struct rule *r, struct buffer *name)
  * with it the name of another user. Returns the same as regex_find(). */
 static int rule_apply(const struct rule *r, struct slice subject, struct buffer *name)
 {
-    if (r->pattern == NULL) {
+    if (r->pattern == nullptr) {
         buffer_append_slice(name, subject);
         return 1;
     }
@@ -223,7 +223,7 @@ static const char KERBEROS_RULE[] = "^RULE:\\[(\\d):([^\\]]*)\\](?:\\(([^)]*)\\)
 /* $0 is the realm. */
 static bool format_is_valid(const char *format, int parts)
 {
-    for (const char *at = strchr(format, '$'); at != NULL; at = strchr(at + 1, '$'))
+    for (const char *at = strchr(format, '$'); at != nullptr; at = strchr(at + 1, '$'))
         if (at[1] < '0' || at[1] > '0' + parts || isdigit((unsigned char)at[2]))
             return false;
     return true;
@@ -236,13 +236,15 @@ static bool kerberos_rule_read(const struct slice *groups, struct rule *r)
     struct slice letter_case = groups[AT_CASE];
     *r = (struct rule){.parts = groups[AT_PARTS].data[0] - '0',
                        .format = slice_to_text(groups[AT_FORMAT]),
-                       .filter = slice_is_null(filter) ? NULL : compile(filter),
-                       .pattern = slice_is_null(pattern) ? NULL : compile(pattern),
+                       .filter = slice_is_null(filter) ? nullptr : compile(filter),
+                       .pattern = slice_is_null(pattern) ? nullptr : compile(pattern),
                        .replacement = slice_to_text(groups[AT_REPLACEMENT]),
                        .once = slice_is_null(groups[AT_ALL]),
                        .letter_case = letter_case.size > 0 ? (char)letter_case.data[0] : '\0'};
-    return format_is_valid(r->format, r->parts) && (slice_is_null(filter) || r->filter != NULL) &&
-           (slice_is_null(pattern) || (r->pattern != NULL && replacement_is_valid(r->replacement)));
+    return format_is_valid(r->format, r->parts) &&
+           (slice_is_null(filter) || r->filter != nullptr) &&
+           (slice_is_null(pattern) ||
+            (r->pattern != nullptr && replacement_is_valid(r->replacement)));
 }
 
 static bool kerberos_rules_read(struct principal_rules *rules, struct slice rest)
@@ -268,7 +270,7 @@ struct principal_rules *principal_rules_new_kerberos(const char *text)
 static bool is_simple(struct slice name)
 {
     for (size_t i = 0; i < name.size; i++)
-        if (strchr("/@\\", name.data[i]) != NULL) /* also true for a NUL */
+        if (strchr("/@\\", name.data[i]) != nullptr) /* also true for a NUL */
             return false;
     return name.size > 0;
 }
@@ -277,23 +279,23 @@ static bool is_simple(struct slice name)
 static int name_split(struct slice name, struct slice parts[PARTS_MAX + 1])
 {
     const uint8_t *end = name.data + name.size, *at = memchr(name.data, '@', name.size);
-    if (at == NULL || !utf8_is_valid(name))
+    if (at == nullptr || !utf8_is_valid(name))
         return 0;
     const uint8_t *slash = memchr(name.data, '/', (size_t)(at - name.data));
-    int count = slash != NULL ? 2 : 1;
+    int count = slash != nullptr ? 2 : 1;
     parts[0] = slice_of(at + 1, (size_t)(end - at - 1));
-    parts[1] = slice_of(name.data, (size_t)((slash != NULL ? slash : at) - name.data));
-    parts[2] = slash != NULL ? slice_of(slash + 1, (size_t)(at - slash - 1)) : SLICE("");
+    parts[1] = slice_of(name.data, (size_t)((slash != nullptr ? slash : at) - name.data));
+    parts[2] = slash != nullptr ? slice_of(slash + 1, (size_t)(at - slash - 1)) : SLICE("");
     return is_simple(parts[0]) && is_simple(parts[1]) && is_simple(parts[count]) ? count : 0;
 }
 
 /* Replaces the first match or each one, as sed does. Returns false if a search gives up. */
 static bool substitute(const struct rule *r, struct slice text, struct buffer *out)
 {
-    struct slice *groups = r->pattern != NULL ? groups_new(r) : NULL;
+    struct slice *groups = r->pattern != nullptr ? groups_new(r) : nullptr;
     size_t copied = 0, from = 0;
     int found = 0;
-    while (groups != NULL && (found = regex_find(r->pattern, text, from, groups)) > 0) {
+    while (groups != nullptr && (found = regex_find(r->pattern, text, from, groups)) > 0) {
         size_t start = (size_t)(groups->data - text.data);
         buffer_append(out, text.data + copied, start - copied);
         replacement_append(r, groups, out);
@@ -314,7 +316,7 @@ static int kerberos_rule_apply(const struct rule *r, const struct slice *parts, 
     for (const char *at = r->format; *at != '\0'; at++)
         buffer_append_slice(&made, *at == '$' ? parts[*++at - '0'] : slice_of(at, 1));
     struct slice text = buffer_slice(&made);
-    int found = r->filter != NULL ? regex_find_whole(r->filter, text, NULL) : 1;
+    int found = r->filter != nullptr ? regex_find_whole(r->filter, text, nullptr) : 1;
     if (found > 0 && !(substitute(r, text, name) && case_change(r, name)))
         found = -1;
     buffer_deinit(&made);
@@ -328,12 +330,12 @@ bool principal_rules_apply_kerberos(const struct principal_rules *rules, const c
     int count = name_split(principal, parts);
     buffer_clear(name);
     FOR_EACH (r, rules->items.items, count > 0 ? rules->items.count : 0) {
-        if (r->format == NULL && slice_equals_text(parts[0], realm)) {
+        if (r->format == nullptr && slice_equals_text(parts[0], realm)) {
             buffer_append_slice(name, parts[1]);
             return true;
         }
         int found =
-            r->format != NULL && r->parts == count ? kerberos_rule_apply(r, parts, name) : 0;
+            r->format != nullptr && r->parts == count ? kerberos_rule_apply(r, parts, name) : 0;
         if (found != 0)
             return found > 0 && is_simple(buffer_slice(name));
     }

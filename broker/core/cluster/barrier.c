@@ -45,7 +45,7 @@ void barrier_wait(const struct barrier *b, struct net_thread *thread, void (*don
     *w = (struct barrier_waiter){.thread = thread, .done = done, .arg = arg, .open = 1};
     struct await_image_request in;
     await_image_request_init(&in);
-    in.index = img != NULL ? img->index : -1;
+    in.index = img != nullptr ? img->index : -1;
     struct peers_question question = {.api_key = API_AWAIT_IMAGE,
                                       .message = &in,
                                       .timeout_ms = WAIT_MS_MAX,
@@ -53,12 +53,12 @@ void barrier_wait(const struct barrier *b, struct net_thread *thread, void (*don
                                       .answered = answered,
                                       .done = one_done,
                                       .arg = w};
-    if (img != NULL) {
+    if (img != nullptr) {
         w->open++;
         peers_ask(b->peers, thread, img, &question);
     }
     /* A broker that was unregistered applies no further image. */
-    bool applies = img != NULL && image_find_broker(img, b->node_id) != NULL;
+    bool applies = img != nullptr && image_find_broker(img, b->node_id) != nullptr;
     image_unref(img);
     wiring_await(b->wiring, applies ? in.index : -1, applied_here, w);
 }

@@ -84,7 +84,7 @@ static void probe_answered(void *arg, int err, const void *response)
         struct controller_effects fx = {0};
         struct image *img = quorum_image(h->parts.quorum);
         mutex_lock(&h->lock);
-        if (h->active && img != NULL)
+        if (h->active && img != nullptr)
             controller_connect_refused(h->controller, img, clock_monotonic_ms(), p->node_id, &fx);
         mutex_unlock(&h->lock);
         image_unref(img);
@@ -102,8 +102,8 @@ static void probe_run(void *arg)
     thread_assert(&NET);
     struct probe *p = arg;
     struct controller_host *h = p->host;
-    struct image *img = h->tick != NULL ? quorum_image(h->parts.quorum) : NULL;
-    const struct image_broker *b = img != NULL ? image_find_broker(img, p->node_id) : NULL;
+    struct image *img = h->tick != nullptr ? quorum_image(h->parts.quorum) : nullptr;
+    const struct image_broker *b = img != nullptr ? image_find_broker(img, p->node_id) : nullptr;
     if (peers_connect(h->parts.peers, h->parts.thread, b, "millrace-probe", &p->client)) {
         struct api_versions_request in;
         api_versions_request_init(&in);
@@ -146,14 +146,14 @@ static void on_tick(evutil_socket_t fd, short what, void *arg)
     mutex_lock(&h->lock);
     bool active = h->active;
     /* Brokers that are silent here may have found another controller. */
-    if (active && img != NULL && quorum_leads_surely(h->parts.quorum))
+    if (active && img != nullptr && quorum_leads_surely(h->parts.quorum))
         controller_tick(h->controller, img, h->ticked_ms, &fx);
     mutex_unlock(&h->lock);
     if (fx.sizes_wanted && !h->asks_sizes) {
         h->asks_sizes = true;
         sizes_ask(h->parts.peers, h->parts.thread, img, sizes_answered, h);
     }
-    if (active && img != NULL)
+    if (active && img != nullptr)
         first_topics_tick(&h->first_topics, img, h->ticked_ms);
     image_unref(img);
     effects_run(h, &fx);
@@ -166,7 +166,7 @@ static void tick_now(void *arg)
 {
     thread_assert(&NET);
     struct controller_host *h = arg;
-    if (h->tick != NULL)
+    if (h->tick != nullptr)
         event_active(h->tick, EV_TIMEOUT, 0);
 }
 
@@ -174,7 +174,7 @@ static void tick_now(void *arg)
  * wake-up. */
 static void tick_early(struct controller_host *h)
 {
-    if (h->tick != NULL && clock_monotonic_ms() - h->ticked_ms >= TICK_MS_MIN)
+    if (h->tick != nullptr && clock_monotonic_ms() - h->ticked_ms >= TICK_MS_MIN)
         event_active(h->tick, EV_TIMEOUT, 0);
 }
 
@@ -185,7 +185,7 @@ void controller_host_status_changed(struct controller_host *h)
     /* Read under the lock, so that an old status never replaces a newer one. */
     quorum_status(h->parts.quorum, &status);
     struct image *img = quorum_image(h->parts.quorum);
-    bool leads = status.leader && img != NULL && !h->stopped;
+    bool leads = status.leader && img != nullptr && !h->stopped;
     bool activate = leads && (!h->active || status.term != atomic_load(&h->term));
     if (activate) {
         atomic_store(&h->term, status.term);
@@ -213,7 +213,7 @@ static void hear(struct controller_host *h, const struct controller_hello *hello
     mutex_lock(&h->lock);
     /* The answer to a hello grants a lease. A controller that may have been replaced must not grant
      * one. */
-    if (h->active && img != NULL && quorum_leads_surely(h->parts.quorum))
+    if (h->active && img != nullptr && quorum_leads_surely(h->parts.quorum))
         controller_hello(h->controller, img, clock_monotonic_ms(), hello, answer, &fx);
     else if (h->active)
         controller_hello_refused(h->controller, hello, clock_monotonic_ms());
@@ -234,7 +234,7 @@ static void compare_clocks(struct controller_host *h, const struct broker_hello_
     clocks_hear(&h->clocks, own_id, clock_wall_ms(), now_ms);
     clocks_hear(&h->clocks, in->node_id, in->wall_ms, now_ms);
     struct clock_vote vote =
-        img != NULL ? clocks_vote(&h->clocks, img, now_ms) : (struct clock_vote){0};
+        img != nullptr ? clocks_vote(&h->clocks, img, now_ms) : (struct clock_vote){0};
     if (vote.clocks == 0)
         vote.wall_ms = clocks_farthest_ms(&h->clocks, in->wall_ms, now_ms);
     mutex_unlock(&h->lock);
@@ -250,7 +250,7 @@ static void voter_answer(struct controller_host *h, const struct broker_hello_re
                          struct arena *arena, struct broker_hello_response *out)
 {
     struct image *img = quorum_image(h->parts.quorum);
-    if (img == NULL || !quorum_leads_surely(h->parts.quorum)) {
+    if (img == nullptr || !quorum_leads_surely(h->parts.quorum)) {
         out->error_code = ERR_NOT_CONTROLLER;
     } else if (!slice_equal(in->votes_in, img->cluster_id)) {
         out->error_code = ERR_INCONSISTENT_CLUSTER_ID;
@@ -332,7 +332,7 @@ static void tick_start(void *arg)
     thread_assert(&NET);
     struct controller_host *h = arg;
     h->tick = evtimer_new(h->parts.thread->base, on_tick, h);
-    CHECK(h->tick != NULL);
+    CHECK(h->tick != nullptr);
 }
 
 struct controller_host *controller_host_start(const struct controller_host_parts *parts)
@@ -365,15 +365,15 @@ static void tick_stop(void *arg)
     thread_assert(&NET);
     struct controller_host *h = arg;
     event_free(h->tick);
-    h->tick = NULL;
+    h->tick = nullptr;
     struct list *link;
-    while ((link = list_pop_front(&h->probes)) != NULL)
+    while ((link = list_pop_front(&h->probes)) != nullptr)
         probe_free(CONTAINER_OF(link, struct probe, link));
 }
 
 void controller_host_stop(struct controller_host *h)
 {
-    if (h == NULL)
+    if (h == nullptr)
         return;
     net_call_wait(h->parts.thread, tick_stop, h);
     mutex_lock(&h->lock);

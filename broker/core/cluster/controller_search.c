@@ -51,7 +51,7 @@ static void ask(struct voter *v, int32_t node_id, const struct broker_hello_requ
     if (v->under_way || node_id == parts->self->id ||
         !quorum_address(parts->quorum, node_id, host, &port))
         return;
-    if (v->client == NULL) {
+    if (v->client == nullptr) {
         v->client = client_new(parts->thread, host, port, parts->tls, "millrace-voter");
         v->node_id = node_id;
         address_join(host, port, v->address, sizeof(v->address));

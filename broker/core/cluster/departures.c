@@ -27,7 +27,7 @@ struct departures *departures_new(void)
 
 void departures_free(struct departures *d)
 {
-    if (d == NULL)
+    if (d == nullptr)
         return;
     vec_deinit(&d->list);
     mutex_deinit(&d->lock);
@@ -39,7 +39,7 @@ static struct departure *find(struct departures *d, int32_t node_id)
     FOR_EACH (one, d->list.items, d->list.count)
         if (one->node_id == node_id)
             return one;
-    return NULL;
+    return nullptr;
 }
 
 void departures_note(struct departures *d, const struct image *img, int64_t now_ms)
@@ -48,7 +48,7 @@ void departures_note(struct departures *d, const struct image *img, int64_t now_
     for (int i = 0; i < img->brokers_count; i++) {
         const struct image_broker *b = img->brokers[i];
         struct departure *one = find(d, b->node_id);
-        if (one == NULL) {
+        if (one == nullptr) {
             vec_push(&d->list, ((struct departure){.node_id = b->node_id}));
             one = &d->list.items[d->list.count - 1];
         }
@@ -66,7 +66,7 @@ bool departures_recent(struct departures *d, int32_t node_id, int64_t now_ms)
 {
     mutex_lock(&d->lock);
     const struct departure *one = find(d, node_id);
-    bool recent = one != NULL && one->left && now_ms - one->left_ms < DEPARTURE_LISTED_MS;
+    bool recent = one != nullptr && one->left && now_ms - one->left_ms < DEPARTURE_LISTED_MS;
     mutex_unlock(&d->lock);
     return recent;
 }

@@ -23,8 +23,9 @@ bool drained_id_take(const struct link_parts *parts)
 {
     struct image *img = quorum_image(parts->quorum);
     int32_t id = parts->self->id;
-    bool may = img != NULL && drain_is_wanted(img, id) && image_find_broker(img, id) == NULL &&
-               is_newcomer(parts, img) && drain_left(img, id) == 0;
+    bool may = img != nullptr && drain_is_wanted(img, id) &&
+               image_find_broker(img, id) == nullptr && is_newcomer(parts, img) &&
+               drain_left(img, id) == 0;
     image_unref(img);
     if (!may)
         return false;
@@ -35,6 +36,6 @@ bool drained_id_take(const struct link_parts *parts)
         .kind = RESOURCE_BROKER, .name = slice_from_text(name), .ops = &op, .ops_count = 1};
     LOG_INFO("this node is empty, and takes the id of a drained broker", "node_id=%d", id);
     /* The next hello shows whether the drain has ended. */
-    quorum_submit(parts->quorum, COMMAND(alter_resource, &alter), COMMAND_MS, NULL, NULL);
+    quorum_submit(parts->quorum, COMMAND(alter_resource, &alter), COMMAND_MS, nullptr, nullptr);
     return true;
 }

@@ -52,7 +52,7 @@ struct failures *failures_new(const struct failures_parts *parts)
 
 void failures_free(struct failures *f)
 {
-    if (f == NULL)
+    if (f == nullptr)
         return;
     MAP_FOR_EACH (entry, &f->replicas)
         free(entry->value);
@@ -64,7 +64,7 @@ static void report_answered(struct inbox_message *message)
 {
     struct report *r = CONTAINER_OF(message, struct report, message);
     struct replica_reports *reports = map_find(&r->failures->replicas, MAP_KEY(r->key));
-    if (reports != NULL && !r->serves) {
+    if (reports != nullptr && !r->serves) {
         reports->under_way = false;
         /* The report may not have arrived, and no other node can tell that this replica has
          * failed. */
@@ -113,9 +113,9 @@ void failures_damaged(struct failures *f, const struct image *img, struct uuid t
 static struct replica_reports *reports_get(struct failures *f, struct key key)
 {
     struct replica_reports *reports = map_find(&f->replicas, MAP_KEY(key));
-    if (reports == NULL) {
+    if (reports == nullptr) {
         reports = mem_zalloc(sizeof(*reports));
-        CHECK(map_put(&f->replicas, MAP_KEY(key), reports) == NULL);
+        CHECK(map_put(&f->replicas, MAP_KEY(key), reports) == nullptr);
     }
     return reports;
 }
@@ -155,7 +155,7 @@ void failures_turn(struct failures *f, const struct image *img)
         memcpy(&key, entry->key.data, sizeof(key));
         const struct image_topic *topic = image_find_topic_by_id(img, key.topic_id);
         const struct image_partition *p = image_find_partition(topic, key.index);
-        bool ours = p != NULL && ids_contain(p->replicas, p->replicas_count, f->parts.node_id);
+        bool ours = p != nullptr && ids_contain(p->replicas, p->replicas_count, f->parts.node_id);
         if (!reports->under_way &&
             (!ours || (!reports->again && now_ms - reports->next_ms > 2 * PAUSE_MAX_MS))) {
             vec_push(&gone, key);

@@ -178,7 +178,7 @@ static void partitions_take(struct lane *p, int64_t number, const struct fetch_t
             continue;
         struct replica *replica =
             replicas_find(p->fetchers->parts.replicas, key.topic_id, key.index);
-        if (replica != NULL)
+        if (replica != nullptr)
             partition_take(p, &key, replica, leader_epoch, part);
         else
             fetcher_taken(p->fetcher, &key, FETCHED_FAILED, clock_monotonic_ms());
@@ -191,9 +191,9 @@ static void outcome_note(struct lane *p, int err, enum error_code code) ON(NET)
     struct troubles *t = p->fetchers->parts.self->troubles;
     if (code == ERR_NONE) {
         if (p->failing)
-            troubles_clear(t, TROUBLE_FETCH, p->node_id, NULL);
+            troubles_clear(t, TROUBLE_FETCH, p->node_id, nullptr);
         p->failing = false;
-    } else if (err != -ECANCELED && p->client != NULL && fetcher_follows_any(p->fetcher)) {
+    } else if (err != -ECANCELED && p->client != nullptr && fetcher_follows_any(p->fetcher)) {
         char address[280];
         p->failing = true;
         client_address(p->client, address, sizeof(address));
@@ -258,7 +258,7 @@ static bool position_of(void *arg, const struct fetcher_key *key, struct fetcher
                                         &out->throttled, &out->doublings))
         return false;
     struct replica *replica = replicas_find(p->fetchers->parts.replicas, key->topic_id, key->index);
-    if (replica == NULL)
+    if (replica == nullptr)
         return false;
     bool follows = replica_fetch_position(replica, p->node_id, out);
     replica_unref(replica);
@@ -287,14 +287,14 @@ static void request_send(struct lane *p, struct fetcher_request *next) ON(NET)
                                            .version = FETCH_VERSION,
                                            .message = in,
                                            .timeout_ms = (int64_t)in->max_wait_ms + TIMEOUT_MORE_MS,
-                                           .goes_on = next->streams ? goes_on : NULL,
+                                           .goes_on = next->streams ? goes_on : nullptr,
                                            .answered = answered,
                                            .arg = call});
 }
 
 static void poll_leader(struct lane *p)
 {
-    if (p->client == NULL)
+    if (p->client == nullptr)
         return;
     struct fetcher_request next;
     int64_t now_ms = clock_monotonic_ms(); /* once, or a pause could end unseen in between */
@@ -346,7 +346,7 @@ static void repair_send(void *arg)
     thread_assert(&NET);
     struct repair_call *call = arg;
     struct lane *p = call->lane;
-    if (p->client == NULL) {
+    if (p->client == nullptr) {
         free(call);
         return;
     }
@@ -376,12 +376,13 @@ static void news_run(void *arg)
     struct news news = p->news;
     p->news = (struct news){0};
     mutex_unlock(&p->lock);
-    const struct image_broker *leader = news.img ? image_find_broker(news.img, p->node_id) : NULL;
+    const struct image_broker *leader =
+        news.img ? image_find_broker(news.img, p->node_id) : nullptr;
     if (!p->stopped) {
-        if (leader != NULL)
+        if (leader != nullptr)
             peers_connect(p->fetchers->parts.peers, p->thread, leader, "millrace-fetcher",
                           &p->client);
-        if (leader != NULL && level_of(news.img) >= LEVEL_STREAMS)
+        if (leader != nullptr && level_of(news.img) >= LEVEL_STREAMS)
             fetcher_stream(p->fetcher);
         FOR_EACH (note, news.notes.items, news.notes.count) {
             note->tell(p->fetcher, &note->key);
@@ -402,7 +403,7 @@ static struct lane *_Atomic *lanes_of(struct fetchers *fs, const struct fetcher_
 static struct lane *lane_find(struct fetchers *fs, int32_t leader, const struct fetcher_key *key)
 {
     struct lane *p = *lanes_of(fs, key);
-    while (p != NULL && p->node_id != leader)
+    while (p != nullptr && p->node_id != leader)
         p = p->next;
     return p;
 }
@@ -411,7 +412,7 @@ void fetchers_flushed(struct fetchers *fs, int32_t leader, struct uuid topic_id,
 {
     struct fetcher_key key = {topic_id, partition, 0};
     struct lane *p = lane_find(fs, leader, &key);
-    if (p == NULL)
+    if (p == nullptr)
         return;
     mutex_lock(&p->lock);
     vec_push(&p->news.notes, ((struct note){fetcher_flushed, key}));
@@ -425,7 +426,7 @@ void fetchers_flushed(struct fetchers *fs, int32_t leader, struct uuid topic_id,
 static struct lane *lane_get(struct fetchers *fs, int32_t leader, const struct fetcher_key *key)
 {
     struct lane *p = lane_find(fs, leader, key);
-    if (p != NULL)
+    if (p != nullptr)
         return p;
     p = mem_alloc(sizeof(*p));
     *p = (struct lane){.fetchers = fs,
@@ -437,7 +438,7 @@ static struct lane *lane_get(struct fetchers *fs, int32_t leader, const struct f
     p->fetcher = fetcher_new(BACKOFF_MS,
                              (int32_t)config_number(fs->parts.config, CONFIG_REPLICA_FETCH_BYTES));
     p->timer = evtimer_new(p->thread->base, on_timer, p);
-    CHECK(p->timer != NULL);
+    CHECK(p->timer != nullptr);
     vec_push(&fs->all, p);
     *lanes_of(fs, key) = p;
     return p;
@@ -448,7 +449,7 @@ static int32_t followed_of(const struct image_topic *topic, int32_t index, int32
 {
     const struct image_partition *p = image_find_partition(topic, index);
     bool follows =
-        p != NULL && p->leader != self && ids_contain(p->replicas, p->replicas_count, self);
+        p != nullptr && p->leader != self && ids_contain(p->replicas, p->replicas_count, self);
     return follows ? p->leader : -1;
 }
 
@@ -460,7 +461,7 @@ static void note_add(struct lane *p, struct note note)
 void fetchers_note_topic(struct fetchers *fs, const struct image_topic *before,
                          const struct image_topic *topic)
 {
-    const struct image_topic *newest = topic != NULL ? topic : before;
+    const struct image_topic *newest = topic != nullptr ? topic : before;
     int32_t self = fs->parts.self->id;
     for (int32_t i = 0; i < newest->partitions_count; i++) {
         struct fetcher_key key = {newest->id, i, 0};
@@ -502,11 +503,11 @@ void fetchers_update(struct fetchers *fs, struct image *img)
     if (width != fs->width) {
         /* A partition leaves its old lane first. A late answer there could cut newer records. */
         FOR_EACH (topic, img->topics, img->topics_count)
-            fetchers_note_topic(fs, *topic, NULL);
+            fetchers_note_topic(fs, *topic, nullptr);
         news_send(fs, img, true);
         fs->width = width;
         FOR_EACH (topic, img->topics, img->topics_count)
-            fetchers_note_topic(fs, NULL, *topic);
+            fetchers_note_topic(fs, nullptr, *topic);
     }
     news_send(fs, img, false);
 }
@@ -515,7 +516,7 @@ struct fetchers *fetchers_start(const struct fetchers_parts *parts)
 {
     struct fetchers *fs = mem_zalloc(sizeof(*fs));
     fs->parts = *parts;
-    fs->width = width_of(parts->config, NULL);
+    fs->width = width_of(parts->config, nullptr);
     return fs;
 }
 
@@ -526,14 +527,14 @@ static void lane_stop(void *arg)
     p->stopped = true;
     event_free(p->timer);
     client_free(p->client);
-    p->client = NULL;
+    p->client = nullptr;
     fetcher_free(p->fetcher);
-    p->fetcher = NULL;
+    p->fetcher = nullptr;
 }
 
 void fetchers_stop(struct fetchers *fs)
 {
-    for (size_t i = 0; fs != NULL && i < fs->all.count; i++)
+    for (size_t i = 0; fs != nullptr && i < fs->all.count; i++)
         net_call_wait(fs->all.items[i]->thread, lane_stop, fs->all.items[i]);
 }
 
@@ -541,7 +542,7 @@ void fetchers_repair(struct fetchers *fs, struct uuid topic_id, int32_t partitio
                      int64_t offset)
 {
     struct lane *p = lane_find(fs, leader, &(struct fetcher_key){topic_id, partition, 0});
-    if (p == NULL)
+    if (p == nullptr)
         return;
     struct repair_call *call = mem_alloc(sizeof(*call));
     *call = (struct repair_call){p, topic_id, partition, offset};

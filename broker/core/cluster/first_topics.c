@@ -69,7 +69,7 @@ static int replicas_of(const struct image_topic *t)
 bool first_topic_differs(const struct image *img, const struct first_topic *topic)
 {
     const struct image_topic *t = image_find_topic(img, topic->name);
-    if (t == NULL)
+    if (t == nullptr)
         return false;
     bool compacts = names_have(policy_of(t), SLICE("compact"));
     bool deletes = !compacts || names_have(policy_of(t), SLICE("delete"));
@@ -84,7 +84,7 @@ bool first_topic_is_coming(const struct config *c, const struct image *img, stru
 {
     struct first_topic topic;
     return list_find(c, name, &topic) && !is_known(img, name) &&
-           image_find_topic(img, name) == NULL;
+           image_find_topic(img, name) == nullptr;
 }
 
 enum first_topic_step first_topic_decide(const struct config *c, const struct image *img,
@@ -94,7 +94,7 @@ enum first_topic_step first_topic_decide(const struct config *c, const struct im
 {
     if (is_known(img, topic->name))
         return FIRST_TOPIC_KNOWN;
-    if (image_find_topic(img, topic->name) != NULL)
+    if (image_find_topic(img, topic->name) != nullptr)
         return FIRST_TOPIC_NOTE;
     *command =
         (struct create_topic){.name = topic->name, .partitions = -1, .replication_factor = -1};
@@ -214,8 +214,8 @@ bool first_topics_awaited(const struct config *c, const struct image *img)
 {
     struct slice rest = slice_from_text(config_text(c, CONFIG_CREATE_TOPICS));
     struct first_topic topic;
-    while (img != NULL && first_topic_next(&rest, &topic) > 0)
-        if (!is_known(img, topic.name) && image_find_topic(img, topic.name) == NULL)
+    while (img != nullptr && first_topic_next(&rest, &topic) > 0)
+        if (!is_known(img, topic.name) && image_find_topic(img, topic.name) == nullptr)
             return true;
     return false;
 }

@@ -48,7 +48,7 @@ char *folders_full_path(char *path)
 {
     char folder[PATH_MAX], whole[PATH_MAX];
     const char *rest = strncmp(path, "./", 2) == 0 ? path + 2 : path;
-    if (*path == '/' || getcwd(folder, sizeof(folder)) == NULL ||
+    if (*path == '/' || getcwd(folder, sizeof(folder)) == nullptr ||
         snprintf(whole, sizeof(whole), "%s/%s", folder, rest) >= (int)sizeof(whole))
         return path;
     free(path);
@@ -66,7 +66,7 @@ bool folders_are_same(const char *a, const char *b)
 static bool is_doomed(const char *outer, const char *inner)
 {
     char path[PATH_MAX];
-    if (realpath(inner, path) == NULL)
+    if (realpath(inner, path) == nullptr)
         return false;
     char *slash = strrchr(path, '/');
     if (!replicas_deletes_folder(slash + 1))
@@ -106,7 +106,7 @@ int folders_check(const struct config *c, char *const *dirs, int count, char clu
 {
     int32_t self = (int32_t)config_number(c, CONFIG_NODE_ID);
     const char *wanted = config_text(c, CONFIG_CLUSTER_ID);
-    snprintf(cluster_id, 64, "%s", wanted != NULL ? wanted : "");
+    snprintf(cluster_id, 64, "%s", wanted != nullptr ? wanted : "");
     bool any = false;
     for (int i = 0; i < count; i++) {
         struct folder_owner owner;
@@ -133,7 +133,7 @@ static long long restored_number(const struct image *img, struct slice name)
     char text[24];
     struct slice value = image_resource_config(img, RESOURCE_TIER, TIER_RESOURCE, name);
     snprintf(text, sizeof(text), SLICE_FMT, SLICE_ARG(value));
-    return strtoll(text, NULL, 10);
+    return strtoll(text, nullptr, 10);
 }
 
 /* The file goes once it fits, because a later recovery may bring other metadata. */
@@ -142,14 +142,14 @@ static int origin_check(const char *dir, const struct image *img)
     char path[PATH_MAX], text[FOLDER_ORIGIN_SIZE] = "", own[32], right[32] = "none", *plan;
     snprintf(path, sizeof(path), "%s/" FOLDER_ORIGIN, dir);
     FILE *file = fopen(path, "re");
-    if (file == NULL)
+    if (file == nullptr)
         return 0;
     (void)!fgets(text, sizeof(text), file);
     fclose(file);
     long long own_ms = strtoll(text, &plan, 10);
     long long right_ms = restored_number(img, SLICE(RESTORED_FROM_MS));
     if (own_ms == right_ms &&
-        strtoll(plan, NULL, 10) == restored_number(img, SLICE(RESTORED_PLAN))) {
+        strtoll(plan, nullptr, 10) == restored_number(img, SLICE(RESTORED_PLAN))) {
         unlink(path);
         return 0;
     }

@@ -52,7 +52,7 @@ int gathering_awaited(const struct config *c, int voters_count)
 enum cluster_start gathering_judge(const struct image *img, int expected)
 {
     int serving = 0, down = 0;
-    if (img == NULL)
+    if (img == nullptr)
         return CLUSTER_NOBODY_SERVES;
     FOR_EACH (b, img->brokers, img->brokers_count) {
         serving += !(*b)->fenced;

@@ -23,8 +23,8 @@ static bool is_put_off(struct replicas *replicas, const struct image *img, struc
 {
     int queues;
     (void)image_shares(img, &queues);
-    struct replica *r = queues > 0 ? replicas_find_usable(replicas, topic_id, index) : NULL;
-    bool stays = replica_ask(r, stay_check, NULL) == ERR_NONE;
+    struct replica *r = queues > 0 ? replicas_find_usable(replicas, topic_id, index) : nullptr;
+    bool stays = replica_ask(r, stay_check, nullptr) == ERR_NONE;
     replica_unref(r);
     return stays;
 }
@@ -37,13 +37,14 @@ bool handover_holds(const struct self *self, struct replicas *replicas, const st
         return false;
     /* What a broker still leads when it is shutting down has no successor. */
     const struct image_broker *b = image_find_broker(img, self->id);
-    return b != NULL && !b->shutting_down && self_has_lease(self) && !atomic_load(&self->stopping);
+    return b != nullptr && !b->shutting_down && self_has_lease(self) &&
+           !atomic_load(&self->stopping);
 }
 
 bool handover_has_successor(const struct image *img, int32_t node_id)
 {
     bool found = false;
-    for (int i = 0; img != NULL && i < img->brokers_count; i++)
+    for (int i = 0; img != nullptr && i < img->brokers_count; i++)
         found = found || (img->brokers[i]->node_id != node_id && !img->brokers[i]->fenced);
     return found;
 }

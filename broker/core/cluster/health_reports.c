@@ -112,7 +112,7 @@ void health_reports_turn(struct health_reports *h, bool searches)
     }
     const struct self *self = h->parts->self;
     struct image *img = wiring_image(h->parts->wiring);
-    if (img == NULL) /* it has had no roles yet */
+    if (img == nullptr) /* it has had no roles yet */
         return;
     if (atomic_load(&self->broker_epoch) >= 0)
         pings_turn(h->pings, img, h->advice.measure || searches);

@@ -31,7 +31,7 @@ static void removal_found(void *arg, struct uuid topic_id, int32_t partition)
 static bool was_removed(const struct known *k, struct uuid topic_id, int32_t index)
 {
     struct key key = {topic_id, index};
-    return map_find(&k->removed, MAP_KEY(key)) != NULL;
+    return map_find(&k->removed, MAP_KEY(key)) != nullptr;
 }
 
 static bool was_deleted(void *arg, struct uuid topic_id)
@@ -45,14 +45,14 @@ static enum folder_fate fate_of(void *arg, struct uuid topic_id, int32_t index)
     const struct known *k = arg;
     const struct image_topic *t = image_find_topic_by_id(k->img, topic_id);
     const struct image_partition *p = image_find_partition(t, index);
-    if (p != NULL && ids_contain(p->replicas, p->replicas_count, k->node_id))
+    if (p != nullptr && ids_contain(p->replicas, p->replicas_count, k->node_id))
         return FOLDER_SERVED;
-    if (image_find_deleted(k->img, topic_id) != NULL)
+    if (image_find_deleted(k->img, topic_id) != nullptr)
         return FOLDER_KEPT;
-    if (k->before != NULL ? !image_keeps_topic(k->before, topic_id)
-                          : !was_removed(k, topic_id, t != NULL ? index : -1))
+    if (k->before != nullptr ? !image_keeps_topic(k->before, topic_id)
+                             : !was_removed(k, topic_id, t != nullptr ? index : -1))
         return FOLDER_UNKNOWN;
-    return t != NULL ? FOLDER_MOVED : FOLDER_DELETED;
+    return t != nullptr ? FOLDER_MOVED : FOLDER_DELETED;
 }
 
 /* Its topic may have been undeleted under another name. It gets that one by way of the shelf. */
@@ -60,7 +60,7 @@ static void check_name(void *arg, struct replica *r)
 {
     const struct known *k = arg;
     const struct image_topic *t = image_find_topic_by_id(k->img, r->topic_id);
-    if (t != NULL && !slice_equal(t->name, r->topic))
+    if (t != nullptr && !slice_equal(t->name, r->topic))
         shelf_put(k->rs, r->topic_id, r->index);
 }
 

@@ -225,15 +225,15 @@ static void hello_self(struct link *l, const struct broker_hello_request *in, st
 static void tell_that_it_votes(struct link *l, const struct image *img)
 {
     int32_t id = l->parts.self->id;
-    bool known = img != NULL && !slice_is_null(image_broker_config(img, id, NODE_ONLY_VOTES));
-    if (img != NULL && !known) {
+    bool known = img != nullptr && !slice_is_null(image_broker_config(img, id, NODE_ONLY_VOTES));
+    if (img != nullptr && !known) {
         char name[16];
         snprintf(name, sizeof(name), "%d", id);
         struct command_config_op op = {NODE_ONLY_VOTES, CONFIG_SET, SLICE("true")};
         struct alter_resource alter = {
             .kind = RESOURCE_BROKER, .name = slice_from_text(name), .ops = &op, .ops_count = 1};
         /* The next image shows whether the metadata knows it. */
-        quorum_submit(l->parts.quorum, COMMAND(alter_resource, &alter), TELL_MS, NULL, NULL);
+        quorum_submit(l->parts.quorum, COMMAND(alter_resource, &alter), TELL_MS, nullptr, nullptr);
     }
 }
 
@@ -250,7 +250,8 @@ static void voter_hello(struct link *l) ON(NET)
 {
     struct image *img = quorum_image(l->parts.quorum);
     tell_that_it_votes(l, img);
-    if (img != NULL && img->cluster_id.size > 0 && point_to_leader(l) && !l->own && !l->hello_out) {
+    if (img != nullptr && img->cluster_id.size > 0 && point_to_leader(l) && !l->own &&
+        !l->hello_out) {
         struct broker_hello_request in;
         struct arena arena;
         arena_init(&arena, 0);
@@ -310,10 +311,10 @@ static void hello(struct link *l)
     in.wall_ms = clock_wall_ms();
     in.new_disk = replicas_disk_is_new(parts->replicas);
     const struct image_broker *former =
-        img != NULL ? image_find_broker(img, parts->self->id) : NULL;
-    in.former_epoch = former != NULL ? former->epoch : 0;
+        img != nullptr ? image_find_broker(img, parts->self->id) : nullptr;
+    in.former_epoch = former != nullptr ? former->epoch : 0;
     /* The node stopped before it learned its last broker epoch, but the data was closed cleanly. */
-    if (former != NULL && replicas_closed_by(parts->replicas, former->incarnation))
+    if (former != nullptr && replicas_closed_by(parts->replicas, former->incarnation))
         in.clean_epoch = former->epoch;
     trouble_reports_send(parts->self->troubles, &arena, &in);
     health_reports_send(l->health, &arena, &in);
@@ -414,7 +415,7 @@ static void start_run(void *arg)
     thread_assert(&NET);
     struct link *l = arg;
     l->timer = evtimer_new(l->parts.thread->base, on_timer, l);
-    CHECK(l->timer != NULL);
+    CHECK(l->timer != nullptr);
     l->health = health_reports_start(&l->parts);
     l->reads = read_lease_start(&l->parts);
     l->search = controller_search_start(&l->parts);
@@ -467,12 +468,12 @@ static void stop_run(void *arg)
     read_lease_stop(l->reads);
     client_free(l->hello_client);
     client_free(l->forward_client);
-    l->hello_client = l->forward_client = NULL;
+    l->hello_client = l->forward_client = nullptr;
 }
 
 void link_stop(struct link *l)
 {
-    if (l == NULL)
+    if (l == nullptr)
         return;
     net_call_wait(l->parts.thread, stop_run, l);
 }

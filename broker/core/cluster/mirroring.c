@@ -15,7 +15,7 @@ static enum partition_writers writers_of(const struct image_topic *topic)
 struct partition_mirroring mirroring_of(const struct image *img, const struct image_topic *topic,
                                         int32_t index, int64_t wall_ms)
 {
-    if (topic->mirror == NULL)
+    if (topic->mirror == nullptr)
         return (struct partition_mirroring){0};
     struct mirror_partition p = topic_mirror_partition(topic, index);
     struct slice keeps =

@@ -27,7 +27,7 @@ struct verdict own_verdict_after(struct verdict v, const struct reach *reach, st
                                           .serves = image_broker_here(img, n->node_id),
                                           .silent = n->answer == REACH_SILENT};
     FOR_EACH (id, status.voters, status.voters_count)
-        if (reach_find(reach, *id) == NULL)
+        if (reach_find(reach, *id) == nullptr)
             roll[count++] = (struct roll_row){.node = *id, .votes = true};
     v.facts.roll = roll;
     v.facts.roll_count = count;

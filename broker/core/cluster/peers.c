@@ -66,7 +66,7 @@ static void thread_stop(void *arg)
 
 void peers_stop(struct peers *p)
 {
-    for (int i = 0; p != NULL && i < p->parts.net->count; i++)
+    for (int i = 0; p != nullptr && i < p->parts.net->count; i++)
         net_call_wait(&p->parts.net->threads[i], thread_stop, &p->threads[i]);
 }
 
@@ -81,7 +81,7 @@ static void connect_to(const struct peers *p, struct net_thread *thread, const c
 {
     thread_assert(&NET);
     struct client *old = *client;
-    if (old != NULL && client_is(old, host, port))
+    if (old != nullptr && client_is(old, host, port))
         return;
     *client = client_new(thread, host, port, tls, client_id);
     client_set_buffers(*client, p->parts.buffers);
@@ -92,7 +92,7 @@ static void connect_to(const struct peers *p, struct net_thread *thread, const c
 static const struct image_endpoint *endpoint_of(const struct peers *p, const struct image_broker *b)
 {
     if (*p->parts.listener == '\0')
-        return b->endpoints_count > 0 ? &b->endpoints[0] : NULL;
+        return b->endpoints_count > 0 ? &b->endpoints[0] : nullptr;
     return image_find_endpoint(b, slice_from_text(p->parts.listener));
 }
 
@@ -100,13 +100,13 @@ void peers_look_up(struct peers *p, const struct image *img)
 {
     int64_t known_epoch = p->looked_up_epoch;
     FOR_EACH (b, img->brokers, img->brokers_count) {
-        const struct image_endpoint *e = (*b)->epoch > known_epoch ? endpoint_of(p, *b) : NULL;
-        if (e == NULL)
+        const struct image_endpoint *e = (*b)->epoch > known_epoch ? endpoint_of(p, *b) : nullptr;
+        if (e == nullptr)
             continue;
         struct addresses numeric;
         char *host = slice_to_text(e->host);
         if (!hosts_numeric(host, e->port, &numeric))
-            hosts_look_up(p->parts.net->hosts, host, NULL);
+            hosts_look_up(p->parts.net->hosts, host, nullptr);
         free(host);
         p->looked_up_epoch = MAX(p->looked_up_epoch, (*b)->epoch);
     }
@@ -115,8 +115,8 @@ void peers_look_up(struct peers *p, const struct image *img)
 bool peers_connect(const struct peers *p, struct net_thread *thread, const struct image_broker *b,
                    const char *client_id, struct client **client)
 {
-    const struct image_endpoint *e = b != NULL ? endpoint_of(p, b) : NULL;
-    if (e == NULL)
+    const struct image_endpoint *e = b != nullptr ? endpoint_of(p, b) : nullptr;
+    if (e == nullptr)
         return false;
     char *host = slice_to_text(e->host);
     connect_to(p, thread, host, e->port, p->parts.tls, client_id, client);
@@ -130,7 +130,7 @@ bool peers_connect_controller(const struct peers *p, struct net_thread *thread,
 {
     char host[QUORUM_ADDRESS_SIZE];
     int32_t port;
-    if (b == NULL || !p->parts.controller_address(p->parts.arg, b->node_id, host, &port))
+    if (b == nullptr || !p->parts.controller_address(p->parts.arg, b->node_id, host, &port))
         return false;
     connect_to(p, thread, host, port, p->parts.controller_tls, client_id, client);
     return true;
@@ -140,7 +140,7 @@ bool peers_connect_as_node(const struct peers *p, struct net_thread *thread,
                            const struct image_broker *b, const char *client_id,
                            struct client **client)
 {
-    if (!p->parts.authorized && p->parts.controller_tls == NULL)
+    if (!p->parts.authorized && p->parts.controller_tls == nullptr)
         return peers_connect(p, thread, b, client_id, client);
     return peers_connect_controller(p, thread, b, client_id, client);
 }
@@ -184,28 +184,28 @@ struct client *peers_client(struct peers *p, struct net_thread *thread,
 {
     struct peers_thread *t = &p->threads[thread->index];
     if (t->stopped)
-        return NULL;
+        return nullptr;
     struct peer *peer = peer_get(t, b);
     /* With an authorizer, a port for clients may refuse the calls of nodes. */
-    if (p->parts.controller_tls != NULL ? !tls_is_optional(p->parts.controller_tls)
-                                        : p->parts.authorized) {
+    if (p->parts.controller_tls != nullptr ? !tls_is_optional(p->parts.controller_tls)
+                                           : p->parts.authorized) {
         peer->by_controller = true;
-        return peer_connect(p, thread, b, peer) ? peer->client : NULL;
+        return peer_connect(p, thread, b, peer) ? peer->client : nullptr;
     }
-    int err = peer->client != NULL ? client_error(peer->client) : 0;
+    int err = peer->client != nullptr ? client_error(peer->client) : 0;
     if (err == -ECONNRESET || err == -ETIMEDOUT || (err != 0 && peer->by_controller))
         peer->by_controller = !peer->by_controller;
     if (peer_connect(p, thread, b, peer))
         return peer->client;
     peer->by_controller = !peer->by_controller;
-    return peer_connect(p, thread, b, peer) ? peer->client : NULL;
+    return peer_connect(p, thread, b, peer) ? peer->client : nullptr;
 }
 
 void peers_prune(struct peers *p, struct net_thread *thread,
                  bool (*is_needed)(void *arg, int32_t node_id), void *arg)
 {
     struct peers_thread *t = &p->threads[thread->index];
-    if (is_needed == NULL)
+    if (is_needed == nullptr)
         thread_stop(t);
     for (size_t i = t->peers.count; i-- > 0;) {
         struct peer *peer = t->peers.items[i];
@@ -239,7 +239,7 @@ static struct client *single_connect(const struct peers *p, struct net_thread *t
     thread_assert(&NET);
     const struct image_broker *b = image_find_broker(img, call->node_id);
     const struct image_broker any = {.node_id = call->node_id}; /* it may only vote */
-    struct client *client = NULL;
+    struct client *client = nullptr;
     if (call->port == PEERS_BROKER)
         peers_connect(p, thread, b, "millrace-probe", &client);
     else if (call->port == PEERS_AS_NODE)
@@ -254,9 +254,9 @@ void peers_call(struct peers *p, struct net_thread *thread, const struct image *
 {
     struct peers_thread *t = &p->threads[thread->index];
     int err = t->stopped ? -ECANCELED : t->singles.count >= SINGLES_MAX ? -EBUSY : 0;
-    struct client *client = err == 0 ? single_connect(p, thread, img, call) : NULL;
-    if (client == NULL) {
-        call->answered(call->arg, err != 0 ? err : -ENXIO, NULL);
+    struct client *client = err == 0 ? single_connect(p, thread, img, call) : nullptr;
+    if (client == nullptr) {
+        call->answered(call->arg, err != 0 ? err : -ENXIO, nullptr);
         return;
     }
     struct single *s = mem_alloc(sizeof(*s));
@@ -315,8 +315,8 @@ void peers_ask(struct peers *p, struct net_thread *thread, const struct image *i
         if (b->fenced || b->node_id == question->except)
             continue;
         struct client *client = peers_client(p, thread, b);
-        if (client == NULL) {
-            question->answered(question->arg, b->node_id, -ECANCELED, NULL);
+        if (client == nullptr) {
+            question->answered(question->arg, b->node_id, -ECANCELED, nullptr);
             continue;
         }
         client_send(client, question->api_key, question->version, question->message,
@@ -332,7 +332,7 @@ void peers_ask_controllers(struct peers *p, struct net_thread *thread, const str
     struct survey *s = mem_zalloc(sizeof(*s));
     *s = (struct survey){.question = *question, .open = 1};
     FOR_EACH (m, members, count)
-        if (image_find_broker(img, m->node_id) == NULL && m->node_id != question->except)
+        if (image_find_broker(img, m->node_id) == nullptr && m->node_id != question->except)
             peers_call(p, thread, img,
                        &(struct peers_call){m->node_id, PEERS_CONTROLLER, question->api_key,
                                             question->message, question->timeout_ms, answered,

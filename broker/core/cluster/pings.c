@@ -52,7 +52,7 @@ static void trouble_tell(const struct pinged *peer, int err) ON(NET)
     else if (__builtin_popcount(peer->losses) >= HEALTH_LOSSES)
         troubles_note(t, TROUBLE_BROKER_PORT, peer->node_id, where, "packets are lost");
     else
-        troubles_clear(t, TROUBLE_BROKER_PORT, peer->node_id, NULL);
+        troubles_clear(t, TROUBLE_BROKER_PORT, peer->node_id, nullptr);
 }
 
 /* A peer at its limit of connections closes a new one, and this node may lack a descriptor. The
@@ -97,7 +97,7 @@ static struct pinged *pinged_get(struct pings *p, const struct image_broker *b)
 
 static void pinged_free(struct pinged *peer) ON(NET)
 {
-    troubles_clear(peer->all->parts.self->troubles, TROUBLE_BROKER_PORT, peer->node_id, NULL);
+    troubles_clear(peer->all->parts.self->troubles, TROUBLE_BROKER_PORT, peer->node_id, nullptr);
     client_free(peer->client);
     free(peer);
 }
@@ -128,12 +128,12 @@ static void absent_drop(struct pings *p, const struct image *img) ON(NET)
 {
     for (size_t i = p->peers.count; i-- > 0;) {
         struct pinged *peer = p->peers.items[i];
-        if (image_find_registration(img, peer->node_id, peer->epoch) == NULL) {
+        if (image_find_registration(img, peer->node_id, peer->epoch) == nullptr) {
             vec_remove(&p->peers, i);
             pinged_free(peer);
         } else if (!image_broker_here(img, peer->node_id)) {
             peer->unanswered_ms = NEVER;
-            troubles_clear(p->parts.self->troubles, TROUBLE_BROKER_PORT, peer->node_id, NULL);
+            troubles_clear(p->parts.self->troubles, TROUBLE_BROKER_PORT, peer->node_id, nullptr);
         }
     }
 }
@@ -202,7 +202,7 @@ struct pings *pings_start(const struct pings_parts *parts)
     struct pings *p = mem_zalloc(sizeof(*p));
     p->parts = *parts;
     p->timer = evtimer_new(parts->thread->base, on_timer, p);
-    CHECK(p->timer != NULL);
+    CHECK(p->timer != nullptr);
     return p;
 }
 

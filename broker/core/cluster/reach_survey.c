@@ -88,11 +88,11 @@ static const char *error_of(const struct reach_call *call, int err,
 {
     if (err != 0)
         return err == -ENXIO ? "its address is not known" : strerror(-err);
-    if (r != NULL && r->error_code != ERR_NONE)
+    if (r != nullptr && r->error_code != ERR_NONE)
         return error_name(r->error_code);
-    if (r != NULL && r->tried_by >= 0 && r->tried_by != call->node_id)
+    if (r != nullptr && r->tried_by >= 0 && r->tried_by != call->node_id)
         return "another node answers there";
-    return NULL;
+    return nullptr;
 }
 
 static bool one_votes(const struct reach_survey *s, int32_t node_id)
@@ -110,8 +110,8 @@ static bool both_are_brokers(const struct reach_survey *s, int32_t node_id)
 static void tried(void *arg, int err, const void *response)
 {
     struct reach_call *call = arg;
-    const char *error = error_of(call, err, call->controller_port ? response : NULL);
-    if (error != NULL) {
+    const char *error = error_of(call, err, call->controller_port ? response : nullptr);
+    if (error != nullptr) {
         struct reach_cut cut = {call->survey->q.self, call->node_id, call->controller_port, ""};
         snprintf(cut.error, sizeof(cut.error), "%s", error);
         vec_push(&call->survey->found.cuts, cut);
@@ -170,7 +170,7 @@ static void told(void *arg, int err, const void *response)
     struct reach *found = &call->survey->found;
     struct reach_node node = {.node_id = call->node_id, .answer = REACH_SILENT};
     const char *error = error_of(call, err, r);
-    if (error != NULL) {
+    if (error != nullptr) {
         snprintf(node.error, sizeof(node.error), "%s", error);
     } else {
         node.answer = r->tried_by >= 0 ? REACH_TRIED : REACH_OLDER;
@@ -236,8 +236,8 @@ static void voters_ask(struct reach_survey *s)
     if (reached > s->status.voters_count / 2)
         return;
     FOR_EACH (id, s->status.voters, s->status.voters_count)
-        if (reach_find(&s->found, *id) == NULL)
-            node_ask(s, *id, NULL, 0);
+        if (reach_find(&s->found, *id) == nullptr)
+            node_ask(s, *id, nullptr, 0);
 }
 
 void reach_roll_call(const struct reach_question *q)
@@ -252,7 +252,7 @@ void reach_roll_call(const struct reach_question *q)
     s->ask_ms = ROLL_MS;
     s->needs_majority = true;
     FOR_EACH (id, nodes, count)
-        node_ask(s, *id, NULL, 0);
+        node_ask(s, *id, nullptr, 0);
     survey_release(s);
 }
 

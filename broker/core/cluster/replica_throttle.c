@@ -57,7 +57,7 @@ struct replica_throttle *replica_throttle_new(const struct config *config)
 
 void replica_throttle_free(struct replica_throttle *t)
 {
-    if (t == NULL)
+    if (t == nullptr)
         return;
     image_unref(t->newest);
     mutex_deinit(&t->lock);
@@ -75,7 +75,7 @@ static int64_t rate_of(const struct image *img, int32_t node_id, struct slice na
     if (value.size == 0 || value.size >= sizeof(text))
         return 0;
     memcpy(text, value.data, value.size);
-    int64_t rate = strtoll(text, NULL, 10);
+    int64_t rate = strtoll(text, nullptr, 10);
     return rate > 0 && rate < INT64_MAX ? rate : 0;
 }
 
@@ -83,7 +83,7 @@ static int64_t rate_of(const struct image *img, int32_t node_id, struct slice na
 static int arriving_at(const struct image_topic *topic, int32_t node_id)
 {
     int count = 0;
-    for (int32_t i = 0; topic != NULL && i < topic->partitions_count; i++)
+    for (int32_t i = 0; topic != nullptr && i < topic->partitions_count; i++)
         count +=
             ids_contain(topic->partitions[i].adding, topic->partitions[i].adding_count, node_id);
     return count;
@@ -172,7 +172,7 @@ static enum limit_kind limit_of(const struct replica_throttle *t, unsigned kinds
                                 int32_t partition, int32_t replica)
 {
     const struct image_partition *p = image_find_partition(topic, partition);
-    if (replica < 0 || p == NULL || ids_contain(p->isr, p->isr_count, replica))
+    if (replica < 0 || p == nullptr || ids_contain(p->isr, p->isr_count, replica))
         return LIMIT_NONE;
     kinds &= atomic_load(&t->in_force);
     for (enum limit_kind kind = 0; kind < LIMIT_NONE; kind++)
@@ -188,9 +188,9 @@ static enum limit_kind own_limit(struct replica_throttle *t, unsigned kinds, str
     if ((kinds & atomic_load(&t->in_force)) == 0)
         return LIMIT_NONE;
     mutex_lock(&t->lock);
-    struct image *img = t->newest != NULL ? image_ref(t->newest) : NULL;
+    struct image *img = t->newest != nullptr ? image_ref(t->newest) : nullptr;
     mutex_unlock(&t->lock);
-    const struct image_topic *topic = img ? image_find_topic_by_id(img, topic_id) : NULL;
+    const struct image_topic *topic = img ? image_find_topic_by_id(img, topic_id) : nullptr;
     enum limit_kind kind =
         topic ? limit_of(t, kinds, img, topic, partition, t->node_id) : LIMIT_NONE;
     image_unref(img);

@@ -31,7 +31,7 @@ static void topic_take(struct sizes_survey *s, int32_t node_id,
                        const struct describe_log_dirs_topic_result *t)
 {
     const struct image_topic *topic = image_find_topic(s->img, t->name);
-    for (int32_t i = 0; topic != NULL && i < t->partitions_count; i++) {
+    for (int32_t i = 0; topic != nullptr && i < t->partitions_count; i++) {
         struct balance_size one = {topic->id, t->partitions[i].partition_index, node_id,
                                    t->partitions[i].partition_size};
         if (!t->partitions[i].is_future_key)

@@ -27,7 +27,7 @@ struct suspects *suspects_new(void)
 
 void suspects_free(struct suspects *s)
 {
-    if (s == NULL)
+    if (s == nullptr)
         return;
     vec_deinit(&s->list);
     mutex_deinit(&s->lock);

@@ -21,7 +21,7 @@ struct nodes {
 static bool has_left(const void *arg, int32_t peer)
 {
     const struct nodes *nodes = arg;
-    if (nodes->img == NULL || image_find_broker(nodes->img, peer) != NULL)
+    if (nodes->img == nullptr || image_find_broker(nodes->img, peer) != nullptr)
         return false;
     FOR_EACH (m, nodes->members, nodes->count) {
         if (m->node_id == peer)
@@ -57,7 +57,7 @@ static void addresses_review(const struct self *self, const struct config *c,
                              const struct image *img)
 {
     const struct image_broker *own = image_find_broker(img, self->id);
-    if (own == NULL || !uuid_equal(own->incarnation, self->incarnation))
+    if (own == nullptr || !uuid_equal(own->incarnation, self->incarnation))
         return;
     FOR_EACH (e, own->endpoints, own->endpoints_count) {
         char address[300], error[512];
@@ -78,7 +78,7 @@ static void addresses_review(const struct self *self, const struct config *c,
 void trouble_reports_review(const struct self *self, const struct config *c, struct quorum *q)
 {
     struct image *img = quorum_image(q);
-    if (img != NULL)
+    if (img != nullptr)
         addresses_review(self, c, img);
     if (troubles_any(self->troubles)) {
         struct nodes *nodes = mem_alloc(sizeof(*nodes));

@@ -104,7 +104,7 @@ static void state_of(const struct image *img, const struct image_partition *p, i
                                     .isr_count = MIN(p->isr_count, REPLICAS_MAX),
                                     .eligible = ids_contain(p->elr, p->elr_count, self)};
     const struct image_tier *head = p->tier;
-    if (head != NULL)
+    if (head != nullptr)
         out->tier = (struct partition_tier){.version = head->version,
                                             .life = head->life,
                                             .start_offset = head->start_offset,
@@ -145,10 +145,10 @@ static void holds_set(const struct wiring *w, struct uuid topic_id, int32_t inde
 {
     const struct image_share *queue = queue_holds_find(&w->queue_holds, topic_id, index);
     const struct image_share *delayed = queue_holds_find_delayed(&w->queue_holds, topic_id, index);
-    config->queue_holds = queue != NULL;
-    config->queue_offset = queue != NULL ? queue->start_offset : 0;
-    config->log.has_delayed = delayed != NULL;
-    config->log.delayed_offset = delayed != NULL ? delayed->start_offset : 0;
+    config->queue_holds = queue != nullptr;
+    config->queue_offset = queue != nullptr ? queue->start_offset : 0;
+    config->log.has_delayed = delayed != nullptr;
+    config->log.delayed_offset = delayed != nullptr ? delayed->start_offset : 0;
 }
 
 static void topic_apply(struct wiring *w, const struct image *img, const struct image_topic *topic,
@@ -158,8 +158,8 @@ static void topic_apply(struct wiring *w, const struct image *img, const struct 
     struct replicas *replicas = w->parts.replicas;
     struct partition_config config = w->defaults;
     bool by_logs = level_of(img) >= LEVEL_LOGS_COMPARED;
-    bool undeleted = image_find_undeleted(img, topic->id) != NULL;
-    int64_t wall_ms = topic->mirror != NULL || undeleted ? self_wall_ms(w->parts.self) : 0;
+    bool undeleted = image_find_undeleted(img, topic->id) != nullptr;
+    int64_t wall_ms = topic->mirror != nullptr || undeleted ? self_wall_ms(w->parts.self) : 0;
     if (topic->configs_count > 0)
         topic_partition_config(w->parts.config, img, topic, &config);
     /* This node's file may ask for more than the elections assume, but not for less. */
@@ -169,7 +169,7 @@ static void topic_apply(struct wiring *w, const struct image *img, const struct 
         const struct image_partition *p = &topic->partitions[i];
         if (!ids_contain(p->replicas, p->replicas_count, self)) {
             const struct image_partition *old = image_find_partition(before, i);
-            if (old != NULL && ids_contain(old->replicas, old->replicas_count, self))
+            if (old != nullptr && ids_contain(old->replicas, old->replicas_count, self))
                 replicas_remove(replicas, topic->id, i);
             continue;
         }
@@ -178,7 +178,7 @@ static void topic_apply(struct wiring *w, const struct image *img, const struct 
         struct partition_state state;
         state_of(img, p, self, by_logs, &state);
         struct handover_key key = {topic->id, i};
-        if (state.successor.named && map_find(&w->put_off, MAP_KEY(key)) != NULL)
+        if (state.successor.named && map_find(&w->put_off, MAP_KEY(key)) != nullptr)
             state.successor = (struct partition_successor){.node_id = -1};
         state.absent = partition_absent(img, topic, i);
         state.fails_over = demotion_fails_over(img, topic->id, i, self);
@@ -194,7 +194,7 @@ static void topic_apply(struct wiring *w, const struct image *img, const struct 
                 min_isr_of(img, minimum, p->replicas_count, p->adding_count));
         enum error_code err = replicas_apply(replicas, topic->name, topic->id, i, &state, &config);
         const struct image_partition *old = image_find_partition(before, i);
-        if (err != ERR_NONE && (old == NULL || old->leader_epoch != p->leader_epoch))
+        if (err != ERR_NONE && (old == nullptr || old->leader_epoch != p->leader_epoch))
             LOG_ERROR("could not take over a partition's role",
                       "topic=" SLICE_FMT " partition=%d error=%s", SLICE_ARG(topic->name), i,
                       error_name(err));
@@ -203,7 +203,7 @@ static void topic_apply(struct wiring *w, const struct image *img, const struct 
         if ((err != ERR_NONE && !passes_soon(w, err)) ||
             ids_contain(p->offline, p->offline_count, self))
             failures_look(w->failures, img, topic, i);
-        if (p->leader < 0 && by_logs && partition_find_report(p, self) == NULL)
+        if (p->leader < 0 && by_logs && partition_find_report(p, self) == nullptr)
             log_reports_note(w->log_reports, topic->id, i);
     }
 }
@@ -218,12 +218,12 @@ static void refused_turn(struct wiring *w)
     if (refused->topics.count == 0 || clock_monotonic_ms() < refused->next_ms)
         return;
     struct refused now = *refused;
-    refused->topics.items = NULL; /* the items belong to `now` */
+    refused->topics.items = nullptr; /* the items belong to `now` */
     refused->topics.count = refused->topics.capacity = 0;
     refused->pause_ms = backoff_next_ms(REFUSED_PAUSE_MIN_MS, REFUSED_PAUSE_MAX_MS, now.pause_ms);
     FOR_EACH (id, now.topics.items, (ptrdiff_t)now.topics.count) {
         const struct image_topic *topic = image_find_topic_by_id(w->applied, *id);
-        if (topic != NULL)
+        if (topic != nullptr)
             topic_apply(w, w->applied, topic, topic);
     }
     fetchers_update(w->parts.fetchers, w->applied);
@@ -244,8 +244,8 @@ static void put_off_turn(struct wiring *w)
         struct handover_key key;
         memcpy(&key, entry->key.data, sizeof(key));
         const struct image_topic *topic = image_find_topic_by_id(w->applied, key.topic_id);
-        if (topic != NULL && map_find(&w->put_off, entry->key) == NULL &&
-            map_put(&topics, MAP_KEY(topic->id), w) == NULL)
+        if (topic != nullptr && map_find(&w->put_off, entry->key) == nullptr &&
+            map_put(&topics, MAP_KEY(topic->id), w) == nullptr)
             topic_apply(w, w->applied, topic, topic);
     }
     if (topics.count > 0)
@@ -285,10 +285,10 @@ static bool topics_shelve(struct wiring *w, const struct image *img)
     bool any = false;
     struct image_diff diff = image_diff_begin(w->applied, img, false);
     while (image_diff_next(&diff)) {
-        if (diff.after != NULL)
+        if (diff.after != nullptr)
             continue;
         any = true;
-        fetchers_note_topic(w->parts.fetchers, diff.before, NULL);
+        fetchers_note_topic(w->parts.fetchers, diff.before, nullptr);
         bool kept = image_keeps_topic(img, diff.before->id);
         for (int32_t i = 0; kept && i < diff.before->partitions_count; i++)
             shelf_put(w->parts.replicas, diff.before->id, i);
@@ -301,18 +301,18 @@ static bool topics_shelve(struct wiring *w, const struct image *img)
 static void topics_apply(struct wiring *w, struct image *img, bool all)
 {
     VEC(const struct image_topic *) deleted = {0};
-    bool any_deleted =
-        w->applied != NULL && (topics_shelve(w, img) || w->applied->lists[TABLE_deleted_topics] !=
-                                                            img->lists[TABLE_deleted_topics]);
+    bool any_deleted = w->applied != nullptr &&
+                       (topics_shelve(w, img) || w->applied->lists[TABLE_deleted_topics] !=
+                                                     img->lists[TABLE_deleted_topics]);
     struct image_diff diff = image_diff_begin(w->applied, img, all);
     while (image_diff_next(&diff)) {
-        if (diff.after != NULL) {
+        if (diff.after != nullptr) {
             topic_apply(w, img, diff.after, diff.before);
             continue;
         }
         if (image_keeps_topic(img, diff.before->id))
             continue;
-        if (image_find_topic(img, diff.before->name) != NULL)
+        if (image_find_topic(img, diff.before->name) != nullptr)
             topic_remove(w, diff.before);
         else
             vec_push(&deleted, diff.before);
@@ -331,9 +331,10 @@ static void holds_compare(const struct map *holds, const struct map *others,
 {
     MAP_FOR_EACH (entry, holds) {
         const struct image_share *row = entry->value, *other = map_find(others, entry->key);
-        bool same = other != NULL && other->start_offset == row->start_offset;
-        const struct image_topic *topic = same ? NULL : image_find_topic_by_id(img, row->topic_id);
-        if (topic != NULL)
+        bool same = other != nullptr && other->start_offset == row->start_offset;
+        const struct image_topic *topic =
+            same ? nullptr : image_find_topic_by_id(img, row->topic_id);
+        if (topic != nullptr)
             map_put(topics, MAP_KEY(topic->id), (void *)topic);
     }
 }
@@ -358,7 +359,7 @@ static void topics_and_holds_apply(struct wiring *w, struct image *img, bool all
 
 static bool broker_configs_changed(const struct image *a, const struct image *b)
 {
-    if (a == NULL || a->broker_configs_count != b->broker_configs_count ||
+    if (a == nullptr || a->broker_configs_count != b->broker_configs_count ||
         a->resources != b->resources)
         return true;
     for (int i = 0; i < a->broker_configs_count; i++)
@@ -371,7 +372,7 @@ static bool broker_configs_changed(const struct image *a, const struct image *b)
 /* Returns true if a broker came, went or changed. */
 static bool presence_changed(const struct image *a, const struct image *b)
 {
-    if (a == NULL || a->brokers_count != b->brokers_count)
+    if (a == nullptr || a->brokers_count != b->brokers_count)
         return true;
     for (int i = 0; i < a->brokers_count; i++)
         if (a->brokers[i] != b->brokers[i])
@@ -421,7 +422,7 @@ static void logs_sort_out(struct wiring *w, const struct image *img)
 bool wiring_is_complete(const struct wiring *w, const struct image *img)
 {
     const struct image_broker *self = image_find_broker(img, w->parts.self->id);
-    return self != NULL && uuid_equal(self->incarnation, w->parts.self->incarnation);
+    return self != nullptr && uuid_equal(self->incarnation, w->parts.self->incarnation);
 }
 
 /* --- Requests that wait for a role --- */
@@ -429,7 +430,7 @@ bool wiring_is_complete(const struct wiring *w, const struct image *img)
 struct image *wiring_image(struct wiring *w)
 {
     mutex_lock(&w->lock);
-    struct image *img = w->applied ? image_ref(w->applied) : NULL;
+    struct image *img = w->applied ? image_ref(w->applied) : nullptr;
     mutex_unlock(&w->lock);
     return img;
 }
@@ -506,7 +507,7 @@ static void image_apply(struct wiring *w, struct image *img, bool all)
     struct image *before = w->applied;
     bool configs_changed = broker_configs_changed(before, img);
     if (configs_changed)
-        topic_partition_config(w->parts.config, img, NULL, &w->defaults);
+        topic_partition_config(w->parts.config, img, nullptr, &w->defaults);
     w->parts.put_off(w->parts.arg, img, &w->put_off); /* only put_off_turn() removes one */
     topics_and_holds_apply(w, img, all || configs_changed || presence_changed(before, img));
     if (atomic_load(&w->stopping)) { /* some roles may be missing */
@@ -529,11 +530,11 @@ static void image_apply(struct wiring *w, struct image *img, bool all)
 static void image_take(struct wiring *w)
 {
     mutex_lock(&w->lock);
-    struct image *img = w->open ? w->newest : NULL;
+    struct image *img = w->open ? w->newest : nullptr;
     if (w->open)
-        w->newest = NULL;
+        w->newest = nullptr;
     mutex_unlock(&w->lock);
-    if (img != NULL)
+    if (img != nullptr)
         image_apply(w, img, false);
 }
 
@@ -587,10 +588,10 @@ static void failure_run(struct inbox_message *message)
     struct failure *f = CONTAINER_OF(message, struct failure, message);
     struct wiring *w = f->wiring;
     const struct image_topic *topic =
-        w->applied ? image_find_topic_by_id(w->applied, f->topic_id) : NULL;
-    if (topic != NULL && f->serves) {
+        w->applied ? image_find_topic_by_id(w->applied, f->topic_id) : nullptr;
+    if (topic != nullptr && f->serves) {
         failures_damaged(w->failures, w->applied, f->topic_id, f->partition);
-    } else if (topic != NULL && image_find_partition(topic, f->partition) != NULL) {
+    } else if (topic != nullptr && image_find_partition(topic, f->partition) != nullptr) {
         failures_look(w->failures, w->applied, topic, f->partition);
         refused_note(w, topic); /* after a shortage, its log can be opened again */
     }
@@ -604,7 +605,7 @@ static void wiring_run(void *arg)
         inbox_wait(&w->inbox, wait_ms(w));
         inbox_drain(&w->inbox);
         image_take(w);
-        if (w->applied != NULL && !atomic_load(&w->stopping)) {
+        if (w->applied != nullptr && !atomic_load(&w->stopping)) {
             late_logs_take(w);
             put_off_turn(w);
             refused_turn(w);
@@ -636,7 +637,7 @@ static void nudge(struct wiring *w)
 
 void wiring_published(struct wiring *w, struct image *img)
 {
-    struct image *skipped = NULL;
+    struct image *skipped = nullptr;
     mutex_lock(&w->lock);
     bool stopping = atomic_load(&w->stopping);
     if (!stopping) {
@@ -703,7 +704,7 @@ static void cordoning_again(void *arg)
 {
     struct wiring *w = arg;
     struct image *img = quorum_image(w->parts.quorum);
-    if (img != NULL)
+    if (img != nullptr)
         wiring_published(w, img);
     image_unref(img);
 }
@@ -737,11 +738,11 @@ int wiring_start(const struct wiring_parts *parts, struct wiring **wiring)
 
 void wiring_stop(struct wiring *w)
 {
-    if (w == NULL)
+    if (w == nullptr)
         return;
     atomic_store(&w->stopping, true);
     nudge(w);
-    pthread_join(w->thread, NULL);
+    pthread_join(w->thread, nullptr);
     vec_deinit(&w->refused.topics);
     map_deinit(&w->queue_holds);
     map_deinit(&w->put_off);
@@ -752,8 +753,8 @@ void wiring_stop(struct wiring *w)
     mutex_lock(&w->lock);        /* the quorum may still publish images */
     image_unref(w->newest);
     image_unref(w->applied);
-    w->newest = w->applied = NULL;
+    w->newest = w->applied = nullptr;
     departures_free(w->departures);
-    w->departures = NULL;
+    w->departures = nullptr;
     mutex_unlock(&w->lock);
 }

@@ -19,15 +19,15 @@ static int next_override(struct slice *rest, char address[INET6_ADDRSTRLEN], int
     if (snprintf(text, sizeof(text), SLICE_FMT, SLICE_ARG(entry)) >= (int)sizeof(text))
         return -EINVAL;
     char *colon = strrchr(text, ':');
-    if (colon == NULL)
+    if (colon == nullptr)
         return -EINVAL;
     *colon = '\0';
     struct in6_addr binary;
-    int family = strchr(text, ':') != NULL ? AF_INET6 : AF_INET;
+    int family = strchr(text, ':') != nullptr ? AF_INET6 : AF_INET;
     if (!slice_to_number(slice_from_text(colon + 1), 0, INT32_MAX, count) ||
         inet_pton(family, text, &binary) != 1)
         return -EINVAL;
-    CHECK(inet_ntop(family, &binary, address, INET6_ADDRSTRLEN) != NULL);
+    CHECK(inet_ntop(family, &binary, address, INET6_ADDRSTRLEN) != nullptr);
     return 1;
 }
 

@@ -22,7 +22,7 @@ static const struct config_name *name_find(struct slice name)
     FOR_EACH (n, config_names, config_names_count)
         if (slice_equals_text(name, n->name))
             return n;
-    return NULL;
+    return nullptr;
 }
 
 static struct slice value_at(const struct config *c, const struct image *img,
@@ -34,7 +34,7 @@ static struct slice value_at(const struct config *c, const struct image *img,
                 return slice_from_text(g->value);
         return SLICE_NULL;
     }
-    if (img == NULL)
+    if (img == nullptr)
         return SLICE_NULL;
     return source == CONFIG_SOURCE_DYNAMIC_BROKER
                ? image_broker_config(img, (int32_t)config_number(c, CONFIG_NODE_ID), name)
@@ -53,9 +53,9 @@ int broker_layers(const struct config *c, const struct image *img, struct slice 
 {
     struct slice names[(TOPIC_CONFIG_LAYERS_MAX - 1) / (SOURCES_COUNT - 1)] = {name};
     const struct config_name *known = name_find(name);
-    size_t names_count = known == NULL;
+    size_t names_count = known == nullptr;
     FOR_EACH (n, config_names, config_names_count) {
-        if (known == NULL || n->key != known->key)
+        if (known == nullptr || n->key != known->key)
             continue;
         CHECK(names_count < ARRAY_COUNT(names));
         names[names_count++] = slice_from_text(n->name);
@@ -82,7 +82,7 @@ struct slice broker_value_convert(struct slice value, struct slice from, struct 
 {
     const struct config_name *given = name_find(from), *wanted = name_find(to);
     int64_t number;
-    if (given == NULL || wanted == NULL || given->unit == wanted->unit ||
+    if (given == nullptr || wanted == nullptr || given->unit == wanted->unit ||
         !slice_to_number(value, 0, INT64_MAX, &number)) /* -1 has no unit */
         return arena_copy(arena, value);
     if (__builtin_mul_overflow(number, given->unit, &number) || number % wanted->unit != 0)

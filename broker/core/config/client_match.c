@@ -12,8 +12,8 @@ bool client_match_next(struct slice *rest, struct client_match *out)
     struct slice pair;
     if (rest->size == 0 || !slice_next(rest, ',', &pair))
         return false;
-    const uint8_t *equals = pair.size > 0 ? memchr(pair.data, '=', pair.size) : NULL;
-    size_t size = equals != NULL ? (size_t)(equals - pair.data) : pair.size;
+    const uint8_t *equals = pair.size > 0 ? memchr(pair.data, '=', pair.size) : nullptr;
+    size_t size = equals != nullptr ? (size_t)(equals - pair.data) : pair.size;
     size_t used = MIN(size + 1, pair.size);
     out->property = slice_trim(slice_of(pair.data, size));
     out->pattern = slice_trim(slice_of(pair.data + used, pair.size - used));

@@ -40,7 +40,7 @@ const struct config_name *config_name_find(const char *name)
     FOR_EACH (n, config_names, config_names_count)
         if (strcmp(n->name, name) == 0)
             return n;
-    return NULL;
+    return nullptr;
 }
 
 const char *config_name(enum config_key key)
@@ -62,7 +62,7 @@ bool config_is_text(enum config_key key)
 {
     enum config_type type = ENTRIES[key].rule.type;
     return type == CONFIG_STRING || type == CONFIG_LIST || type == CONFIG_PASSWORD ||
-           ENTRIES[key].rule.default_value != NULL;
+           ENTRIES[key].rule.default_value != nullptr;
 }
 
 struct topic_config config_rule(const struct config_name *name)
@@ -114,9 +114,9 @@ struct slice config_set_text(const struct config *c, const char *name)
     int64_t unit = 0;
     /* log.dirs also returns a value that was given as log.dir. Values in another unit are not
      * returned. */
-    if (g == NULL && wanted != NULL && strcmp(config_name(wanted->key), name) == 0)
+    if (g == nullptr && wanted != nullptr && strcmp(config_name(wanted->key), name) == 0)
         g = config_given_for(c, wanted->key, &unit);
-    return g != NULL && unit <= 1 ? slice_from_text(g->value) : SLICE_NULL;
+    return g != nullptr && unit <= 1 ? slice_from_text(g->value) : SLICE_NULL;
 }
 
 int64_t config_bounded(enum config_key key, int64_t number)
@@ -129,9 +129,9 @@ int64_t config_bounded(enum config_key key, int64_t number)
 int config_parse_number(enum config_key key, const char *text, int64_t *number)
 {
     char *usual = config_value_usual(&ENTRIES[key].rule, text);
-    *number = usual == NULL ? 0 : strcmp(usual, "true") == 0 ? 1 : strtoll(usual, NULL, 10);
+    *number = usual == nullptr ? 0 : strcmp(usual, "true") == 0 ? 1 : strtoll(usual, nullptr, 10);
     free(usual);
-    return usual != NULL ? 0 : -EINVAL;
+    return usual != nullptr ? 0 : -EINVAL;
 }
 
 const struct listener_address *config_inter_broker(const struct config *c)
@@ -149,27 +149,27 @@ const char *config_override_text(const struct config *c, const char *listener,
         if (o->key == key && strcasecmp(o->listener, listener) == 0 &&
             strcasecmp(o->mechanism, mechanism) == 0)
             return o->text;
-    return NULL;
+    return nullptr;
 }
 
 const char *config_listener_text(const struct config *c, const char *listener, enum config_key key)
 {
     const char *own = config_override_text(c, listener, "", key);
-    return own != NULL ? own : c->texts[key];
+    return own != nullptr ? own : c->texts[key];
 }
 
 const char *config_mechanism_text(const struct config *c, const char *listener,
                                   const char *mechanism, enum config_key key)
 {
     const char *own = config_override_text(c, listener, mechanism, key);
-    return own != NULL ? own : config_listener_text(c, listener, key);
+    return own != nullptr ? own : config_listener_text(c, listener, key);
 }
 
 int64_t config_mechanism_number(const struct config *c, const char *listener, const char *mechanism,
                                 enum config_key key)
 {
     const char *own = config_mechanism_text(c, listener, mechanism, key);
-    return config_bounded(key, own != NULL ? strtoll(own, NULL, 10) : c->numbers[key]);
+    return config_bounded(key, own != nullptr ? strtoll(own, nullptr, 10) : c->numbers[key]);
 }
 
 /* Finds the first of these folders that has the metadata. Returns `dirs` if none has. */
@@ -190,7 +190,7 @@ static const char *metadata_find(const char *dirs)
 int config_quorum_dir(const struct config *c, char *path, size_t size)
 {
     const char *dir = config_text(c, CONFIG_METADATA_DIR);
-    if (dir == NULL || *dir == '\0')
+    if (dir == nullptr || *dir == '\0')
         dir = metadata_find(config_text(c, CONFIG_LOG_DIRS));
     int written = snprintf(path, size, "%.*s/quorum", (int)strcspn(dir, ","), dir);
     return written < (int)size ? 0 : -ENAMETOOLONG;
@@ -213,7 +213,7 @@ void config_reset(struct config *c)
     for (int i = 0; i < CONFIG_COUNT; i++) {
         const char *text = ENTRIES[i].rule.default_value;
         c->numbers[i] = ENTRIES[i].initial;
-        c->texts[i] = text != NULL ? mem_strdup(text) : NULL;
+        c->texts[i] = text != nullptr ? mem_strdup(text) : nullptr;
         c->is_set[i] = false;
     }
 }

@@ -23,16 +23,16 @@ static bool is_reached(const struct config *c)
 
 static bool has_several(const struct config *c, enum config_key key)
 {
-    return config_text(c, key) != NULL && strchr(config_text(c, key), ',') != NULL;
+    return config_text(c, key) != nullptr && strchr(config_text(c, key), ',') != nullptr;
 }
 
 /* The names of certificates have commas, but two users with a comma between them are a mistake. */
 static bool is_one_user(struct slice entry)
 {
-    const uint8_t *colon = entry.size > 0 ? memchr(entry.data, ':', entry.size) : NULL;
-    return colon != NULL && colon != entry.data &&
-           memmem(entry.data, entry.size, ",User:", 6) == NULL &&
-           memmem(entry.data, entry.size, ", User:", 7) == NULL;
+    const uint8_t *colon = entry.size > 0 ? memchr(entry.data, ':', entry.size) : nullptr;
+    return colon != nullptr && colon != entry.data &&
+           memmem(entry.data, entry.size, ",User:", 6) == nullptr &&
+           memmem(entry.data, entry.size, ", User:", 7) == nullptr;
 }
 
 /* Returns true if super.users has this name. With a null name, it returns true if an entry is
@@ -87,10 +87,10 @@ static const char *security_key_of(const char *name)
     FOR_EACH (kind, KINDS, ARRAY_COUNT(KINDS)) {
         if (begins_with(name, *kind + 1))
             return name;
-        if (strstr(rest, *kind) != NULL)
+        if (strstr(rest, *kind) != nullptr)
             return strstr(rest, *kind) + 1;
     }
-    return NULL;
+    return nullptr;
 }
 
 /* Returns true for keys that ask for no protection: those of Kafka's brokers as clients, of
@@ -125,23 +125,23 @@ static const char *without_effect(const struct config_given *g)
 {
     struct config_override override;
     const char *key = security_key_of(g->name);
-    if (key == NULL || *g->value == '\0' || config_name_find(g->name) != NULL ||
+    if (key == nullptr || *g->value == '\0' || config_name_find(g->name) != nullptr ||
         config_override_parse(g->name, &override))
-        return NULL;
+        return nullptr;
     if (strcmp(key, "principal.builder.class") == 0 ||
         strcmp(key, "sasl.oauthbearer.jwt.validator.class") == 0)
         return begins_with(g->value, "org.apache.kafka.")
-                   ? NULL
+                   ? nullptr
                    : "remove this setting: Java classes cannot be loaded";
     return is_harmless(key)
-               ? NULL
+               ? nullptr
                : "a key of docs/config.md: this one is unknown, and would protect nothing";
 }
 
 static int unknown_check(const struct config *c)
 {
     FOR_EACH (g, c->given.items, c->given.count)
-        if (without_effect(g) != NULL)
+        if (without_effect(g) != nullptr)
             return config_refuse_given(g, true, without_effect(g));
     return 0;
 }
@@ -151,7 +151,7 @@ static int without_authorizer_check(const struct config *c)
     bool closed =
         c->is_set[CONFIG_OPEN_WITHOUT_ACL] && config_number(c, CONFIG_OPEN_WITHOUT_ACL) == 0;
     enum config_key key = closed ? CONFIG_OPEN_WITHOUT_ACL : CONFIG_SUPER_USERS;
-    if (!closed && config_text(c, CONFIG_SUPER_USERS) == NULL)
+    if (!closed && config_text(c, CONFIG_SUPER_USERS) == nullptr)
         return 0;
     if (is_strict(c))
         return config_refuse(c, key,
@@ -185,7 +185,7 @@ int config_check_access(const struct config *c)
         return config_refuse(c, CONFIG_SUPER_USERS, "User:NAME, with semicolons between several");
     if (is_strict(c) && unknown_check(c) < 0)
         return -EINVAL;
-    if (config_text(c, CONFIG_AUTHORIZER) == NULL)
+    if (config_text(c, CONFIG_AUTHORIZER) == nullptr)
         return without_authorizer_check(c);
     if (c->controller.security_protocol != SECURITY_SSL && is_reached(c) &&
         config_number(c, CONFIG_QUORUM_PLAINTEXT) == 0)

@@ -36,19 +36,19 @@ const struct config_given *config_given_find(const struct config *c, const char 
     FOR_EACH (g, c->given.items, c->given.count)
         if (strcmp(g->name, name) == 0)
             return g;
-    return NULL;
+    return nullptr;
 }
 
 const struct config_given *config_given_for(const struct config *c, enum config_key key,
                                             int64_t *unit)
 {
     FOR_EACH (n, config_names, config_names_count) {
-        const struct config_given *g = n->key == key ? config_given_find(c, n->name) : NULL;
+        const struct config_given *g = n->key == key ? config_given_find(c, n->name) : nullptr;
         *unit = n->unit;
-        if (g != NULL)
+        if (g != nullptr)
             return g;
     }
-    return NULL;
+    return nullptr;
 }
 
 void config_give(struct config *c, const char *name, const char *value, const char *where)
@@ -73,7 +73,7 @@ void config_give(struct config *c, const char *name, const char *value, const ch
 /* "num.partitions=6  # six": Java takes all of it for the value. */
 static bool has_comment(const char *value)
 {
-    return strstr(value, " #") != NULL || strstr(value, "\t#") != NULL;
+    return strstr(value, " #") != nullptr || strstr(value, "\t#") != nullptr;
 }
 
 int config_refuse_given(const struct config_given *g, bool secret, const char *right)
@@ -81,7 +81,7 @@ int config_refuse_given(const struct config_given *g, bool secret, const char *r
     if (!secret && has_comment(g->value))
         right = "the value alone: a comment needs a line of its own";
     LOG_ERROR("bad configuration value", "key=%s value=\"%s\" right=\"%s\" where=%s", g->name,
-              secret || g->unfilled != NULL ? "[hidden]" : g->value, right, g->where);
+              secret || g->unfilled != nullptr ? "[hidden]" : g->value, right, g->where);
     return -EINVAL;
 }
 
@@ -89,11 +89,11 @@ int config_refuse(const struct config *c, enum config_key key, const char *right
 {
     int64_t unit;
     const struct config_given *g = config_given_for(c, key, &unit);
-    if (g != NULL)
+    if (g != nullptr)
         return config_refuse_given(g, config_is_secret(key), right);
     const char *value = config_text(c, key);
     LOG_ERROR("bad configuration value", "key=%s value=\"%s\" right=\"%s\"", config_name(key),
-              value != NULL ? value : "", right);
+              value != nullptr ? value : "", right);
     return -EINVAL;
 }
 
@@ -107,7 +107,7 @@ static bool is_quoted(const char *value)
 /* A certificate or a key over several lines, of which only the first belongs to the setting. */
 static bool is_cut_off(const char *value)
 {
-    return strstr(value, "-----BEGIN") != NULL && strstr(value, "-----END") == NULL;
+    return strstr(value, "-----BEGIN") != nullptr && strstr(value, "-----END") == nullptr;
 }
 
 /* Replaces the value by its usual form. */
@@ -122,11 +122,11 @@ static int check_value(const struct config *c, struct config_given *g,
     if (secret && is_cut_off(g->value) && !config_takes_anything(name->key))
         return config_refuse_given(g, secret, "\\n\\ at the end of each of its lines but the last");
     /* A text that has no default can be left empty. */
-    bool not_set = *g->value == '\0' && config_is_text(name->key) && rule->default_value == NULL;
+    bool not_set = *g->value == '\0' && config_is_text(name->key) && rule->default_value == nullptr;
     char *usual = not_set ? mem_strdup("") : config_former_value(c, g, name);
-    if (usual == NULL)
+    if (usual == nullptr)
         usual = config_value_usual(rule, g->value);
-    if (usual == NULL) {
+    if (usual == nullptr) {
         config_value_right(rule, right, sizeof(right));
         return config_refuse_given(g, secret, right);
     }
@@ -144,7 +144,7 @@ static void mechanism_split(struct config_override *o)
     static const char *const MECHANISMS[] = {"plain", "scram-sha-256", "scram-sha-512",
                                              "oauthbearer", "gssapi"};
     char *dot = strrchr(o->listener, '.');
-    FOR_EACH (mechanism, MECHANISMS, dot != NULL ? ARRAY_COUNT(MECHANISMS) : 0)
+    FOR_EACH (mechanism, MECHANISMS, dot != nullptr ? ARRAY_COUNT(MECHANISMS) : 0)
         if (strcmp(dot + 1, *mechanism) == 0) {
             snprintf(o->mechanism, sizeof(o->mechanism), "%s", *mechanism);
             *dot = '\0';
@@ -158,13 +158,13 @@ bool config_override_parse(const char *name, struct config_override *out)
 {
     static const char PREFIX[] = "listener.name.";
     static const char *const KEYS[] = {".ssl.", ".sasl.", ".connections.max.reauth.ms"};
-    const char *listener = name + sizeof(PREFIX) - 1, *key = NULL;
+    const char *listener = name + sizeof(PREFIX) - 1, *key = nullptr;
     if (strncmp(name, PREFIX, sizeof(PREFIX) - 1) != 0)
         return false;
-    for (size_t i = 0; i < ARRAY_COUNT(KEYS) && key == NULL; i++)
+    for (size_t i = 0; i < ARRAY_COUNT(KEYS) && key == nullptr; i++)
         key = strstr(listener, KEYS[i]);
-    const struct config_name *found = key != NULL ? config_name_find(key + 1) : NULL;
-    if (found == NULL || (size_t)(key - listener) >= sizeof(out->listener))
+    const struct config_name *found = key != nullptr ? config_name_find(key + 1) : nullptr;
+    if (found == nullptr || (size_t)(key - listener) >= sizeof(out->listener))
         return false;
     *out = (struct config_override){.key = found->key};
     memcpy(out->listener, listener, (size_t)(key - listener));
@@ -176,7 +176,7 @@ bool config_override_parse(const char *name, struct config_override *out)
 static bool is_showable(const struct config_given *g)
 {
     size_t size = strlen(g->name);
-    return *g->value != '\0' && size < 100 && strchr(g->name, '.') != NULL &&
+    return *g->value != '\0' && size < 100 && strchr(g->name, '.') != nullptr &&
            strspn(g->name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-") ==
                size;
 }
@@ -187,9 +187,9 @@ static int take_unknown(const struct config_given *g)
         return 0;
     const char *guard = config_foreign_guard(g->name);
     const char *name = is_showable(g) ? g->name : "[hidden]";
-    if (guard != NULL && *g->value != '\0' && strcasecmp(g->value, "none") != 0)
+    if (guard != nullptr && *g->value != '\0' && strcasecmp(g->value, "none") != 0)
         return config_refuse_given(g, true, guard);
-    if (guard != NULL || config_foreign_has(slice_from_text(g->name)))
+    if (guard != nullptr || config_foreign_has(slice_from_text(g->name)))
         LOG_INFO("a setting of Kafka has no effect here", "key=%s where=%s", name, g->where);
     else
         LOG_WARN("unknown configuration key, ignored", "key=%s where=%s", name, g->where);
@@ -200,10 +200,10 @@ static int take(struct config *c, struct config_given *g)
 {
     struct config_override override;
     const struct config_name *name = config_name_find(g->name);
-    bool for_listener = name == NULL && config_override_parse(g->name, &override);
+    bool for_listener = name == nullptr && config_override_parse(g->name, &override);
     if (for_listener)
         name = config_name_find(config_name(override.key));
-    if (name == NULL)
+    if (name == nullptr)
         return take_unknown(g);
     int rc = check_value(c, g, name);
     if (rc == 0 && for_listener) {
@@ -219,24 +219,24 @@ static void give_value(struct config *c, enum config_key key)
 {
     int64_t unit;
     const struct config_given *g = config_given_for(c, key, &unit);
-    if (g == NULL)
+    if (g == nullptr)
         return;
     c->is_set[key] = true;
     if (config_is_text(key)) {
-        bool not_set = *g->value == '\0' && c->texts[key] == NULL;
+        bool not_set = *g->value == '\0' && c->texts[key] == nullptr;
         free(c->texts[key]);
-        c->texts[key] = not_set ? NULL : mem_strdup(g->value);
+        c->texts[key] = not_set ? nullptr : mem_strdup(g->value);
     } else if (config_type(key) == CONFIG_BOOLEAN) {
         c->numbers[key] = strcmp(g->value, "true") == 0;
     } else {
-        int64_t number = strtoll(g->value, NULL, 10);
+        int64_t number = strtoll(g->value, nullptr, 10);
         c->numbers[key] = number < 0 ? number : number * unit; /* -1 has no unit */
     }
 }
 
 static void find_folders(struct config *c, enum config_key key)
 {
-    if (c->texts[key] == NULL)
+    if (c->texts[key] == nullptr)
         return;
     char *found = folder_names_find(c->texts[key]);
     free(c->texts[key]);

@@ -8,21 +8,22 @@
 #include "proto/base/check.h"
 #include "proto/base/vec.h"
 
-#define ANY_THREADS     1, INT32_MAX, NULL, "No effect: this broker has no such threads."
-#define ANY_BUFFER      INT32_MAX, NULL, "No effect: this broker has no such buffer."
+#define ANY_THREADS     1, INT32_MAX, nullptr, "No effect: this broker has no such threads."
+#define ANY_BUFFER      INT32_MAX, nullptr, "No effect: this broker has no such buffer."
 #define VERIFIES_ALWAYS 0, 0, "true", "Always true here."
 
 #define NO_CLASSES "remove this setting: Java classes cannot be loaded"
 
 const struct topic_config config_foreign[] = {
-    {"background.threads", CONFIG_INT, "10", NULL, ANY_THREADS, false},
-    {"group.coordinator.cached.buffer.max.bytes", CONFIG_INT, "1048588", NULL, 524288, ANY_BUFFER,
+    {"background.threads", CONFIG_INT, "10", nullptr, ANY_THREADS, false},
+    {"group.coordinator.cached.buffer.max.bytes", CONFIG_INT, "1048588", nullptr, 524288,
+     ANY_BUFFER, false},
+    {"log.cleaner.io.buffer.load.factor", CONFIG_DOUBLE, "0.9", nullptr, INT64_MIN, ANY_BUFFER,
      false},
-    {"log.cleaner.io.buffer.load.factor", CONFIG_DOUBLE, "0.9", NULL, INT64_MIN, ANY_BUFFER, false},
-    {"log.cleaner.io.buffer.size", CONFIG_INT, "524288", NULL, 0, ANY_BUFFER, false},
-    {"log.cleaner.threads", CONFIG_INT, "1", NULL, ANY_THREADS, false},
-    {"num.io.threads", CONFIG_INT, "8", NULL, ANY_THREADS, false},
-    {"transaction.partition.verification.enable", CONFIG_STRING, "true", NULL, VERIFIES_ALWAYS,
+    {"log.cleaner.io.buffer.size", CONFIG_INT, "524288", nullptr, 0, ANY_BUFFER, false},
+    {"log.cleaner.threads", CONFIG_INT, "1", nullptr, ANY_THREADS, false},
+    {"num.io.threads", CONFIG_INT, "8", nullptr, ANY_THREADS, false},
+    {"transaction.partition.verification.enable", CONFIG_STRING, "true", nullptr, VERIFIES_ALWAYS,
      false},
 };
 
@@ -41,12 +42,12 @@ static const struct {
 const char *config_foreign_guard(const char *name)
 {
     /* Bitnami's image has tls.client.auth, and tls.NAME.client.auth for one listener. */
-    if (strncmp(name, "tls.", 4) == 0 && strstr(name, ".client.auth") != NULL)
+    if (strncmp(name, "tls.", 4) == 0 && strstr(name, ".client.auth") != nullptr)
         return "Kafka's name for it, ssl.client.auth or listener.name.NAME.ssl.client.auth";
     FOR_EACH (guard, GUARDS, ARRAY_COUNT(GUARDS))
         if (strcmp(guard->name, name) == 0)
             return guard->right;
-    return NULL;
+    return nullptr;
 }
 
 /* Other settings of Apache Kafka, also of earlier versions. */
@@ -128,16 +129,16 @@ const struct topic_config *config_foreign_find(struct slice name)
     for (int i = 0; i < config_foreign_count; i++)
         if (slice_equals_text(name, config_foreign[i].name))
             return &config_foreign[i];
-    return NULL;
+    return nullptr;
 }
 
 static bool has_word(const char *words, struct slice name)
 {
     char word[128];
-    if (name.size + 3 > sizeof(word) || memchr(name.data, ' ', name.size) != NULL)
+    if (name.size + 3 > sizeof(word) || memchr(name.data, ' ', name.size) != nullptr)
         return false;
     snprintf(word, sizeof(word), " " SLICE_FMT " ", SLICE_ARG(name));
-    return strstr(words, word) != NULL;
+    return strstr(words, word) != nullptr;
 }
 
 static bool begins_with(struct slice name, const char *prefix)
@@ -151,7 +152,7 @@ bool config_foreign_has(struct slice name)
     FOR_EACH (prefix, OTHER_PREFIXES, ARRAY_COUNT(OTHER_PREFIXES))
         if (begins_with(name, *prefix))
             return true;
-    return config_foreign_find(name) != NULL || has_word(STATIC, name) || has_word(OTHERS, name);
+    return config_foreign_find(name) != nullptr || has_word(STATIC, name) || has_word(OTHERS, name);
 }
 
 bool config_foreign_is_static(struct slice name)
@@ -171,11 +172,11 @@ bool config_foreign_is_static(struct slice name)
 bool config_may_be_secret(struct slice name)
 {
     int64_t unit;
-    if (slice_equal(name, VOTERS_COUNT) || topic_config_find_server(name, &unit) != NULL)
+    if (slice_equal(name, VOTERS_COUNT) || topic_config_find_server(name, &unit) != nullptr)
         return false;
     for (enum config_key known = 0; known < CONFIG_COUNT; known++)
         if (slice_equals_text(name, config_name(known)))
             return config_is_secret(known);
     const struct topic_config *foreign = config_foreign_find(name);
-    return foreign == NULL || foreign->type == CONFIG_PASSWORD;
+    return foreign == nullptr || foreign->type == CONFIG_PASSWORD;
 }

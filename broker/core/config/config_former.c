@@ -81,11 +81,11 @@ static const char *zero_retention(const struct config *c, const struct config_gi
 {
     int64_t unit;
     if (name->key != CONFIG_RETENTION_MS || strcmp(g->value, "0") != 0)
-        return NULL;
+        return nullptr;
     if (config_given_for(c, name->key, &unit) != g)
         return "it has no effect, because the retention is also given in a smaller unit";
     return unit == 1 ? "records are deleted as soon as possible; write -1 to keep them forever"
-                     : NULL;
+                     : nullptr;
 }
 
 /* Released versions ignored the keys of share groups and streams groups, whatever their values. */
@@ -94,14 +94,14 @@ static const char *ignored_before(const struct config_given *g, const struct con
 {
     struct topic_config rule = config_rule(name);
     double number;
-    if (name->key == CONFIG_SHARE_ASSIGNORS && strcasestr(g->value, "simple") == NULL) {
+    if (name->key == CONFIG_SHARE_ASSIGNORS && strcasestr(g->value, "simple") == nullptr) {
         snprintf(value, 24, "simple");
         return "the assignor simple is used; there is no other";
     }
     if (!config_was_ignored(name->key) || rule.type != CONFIG_INT ||
         !number_read(g->value, &number) ||
         (number >= (double)rule.min && number <= (double)rule.max))
-        return NULL;
+        return nullptr;
     snprintf(value, 24, "%lld", (long long)(number < (double)rule.min ? rule.min : rule.max));
     return "it is out of range, so the nearest allowed number is used";
 }
@@ -117,7 +117,7 @@ static char *empty_before(const struct config_given *g, const struct config_name
     FOR_EACH (start, LATER, ARRAY_COUNT(LATER))
         was_ignored = was_ignored || strncmp(name->name, *start, strlen(*start)) == 0;
     if (!was_ignored || *g->value != '\0' || config_is_text(name->key))
-        return NULL;
+        return nullptr;
     config_init(&defaults);
     config_value_text(&defaults, name->key, text, sizeof(text));
     config_deinit(&defaults);
@@ -139,7 +139,7 @@ static const char *no_number(const struct config_given *g, const struct config_n
     int64_t n;
     if (!config_takes_anything(name->key) || config_is_text(name->key) ||
         config_parse_number(name->key, g->value, &n) == 0)
-        return NULL;
+        return nullptr;
     if (name->key == CONFIG_REPLICA_FETCHERS) {
         snprintf(value, 24, "0");
         return "the default is used; write a number of connections, or 0";
@@ -153,18 +153,18 @@ char *config_former_value(const struct config *c, const struct config_given *g,
 {
     char text[24] = "0";
     const char *value = text, *meaning = zero_retention(c, g, name);
-    if (meaning == NULL)
+    if (meaning == nullptr)
         meaning = no_number(g, name, text);
-    if (meaning == NULL)
+    if (meaning == nullptr)
         meaning = ignored_before(g, name, text);
     FOR_EACH (f, FORMER, ARRAY_COUNT(FORMER))
-        if (meaning == NULL && strcmp(f->name, name->name) == 0 && is_meant(f, g->value)) {
+        if (meaning == nullptr && strcmp(f->name, name->name) == 0 && is_meant(f, g->value)) {
             value = f->value;
             meaning = f->meaning;
         }
-    if (meaning == NULL)
+    if (meaning == nullptr)
         return empty_before(g, name);
     LOG_WARN(CONFIG_UNEXPECTED, "key=%s value=\"%s\" meaning=\"%s\" where=%s", g->name,
-             g->unfilled != NULL ? "[hidden]" : g->value, meaning, g->where);
+             g->unfilled != nullptr ? "[hidden]" : g->value, meaning, g->where);
     return mem_strdup(value);
 }

@@ -62,7 +62,7 @@ static const struct config_bounded *bounded_find(struct slice name)
     FOR_EACH (b, BOUNDED, ARRAY_COUNT(BOUNDED))
         if (slice_equals_text(name, b->name))
             return b;
-    return NULL;
+    return nullptr;
 }
 
 static int64_t within(const struct config *c, const struct config_bounded *b, int64_t value)
@@ -123,7 +123,7 @@ static int64_t number_of(struct slice value)
     char text[24] = "";
     if (value.size > 0)
         memcpy(text, value.data, MIN(value.size, sizeof(text) - 1));
-    return strtoll(text, NULL, 10);
+    return strtoll(text, nullptr, 10);
 }
 
 static enum error_code check_value(const struct config *c, struct slice name, struct slice value,
@@ -135,7 +135,7 @@ static enum error_code check_value(const struct config *c, struct slice name, st
         return ERR_INVALID_CONFIG;
     }
     int64_t number = number_of(value);
-    if (b == NULL || fits(c, b, number))
+    if (b == nullptr || fits(c, b, number))
         return ERR_NONE;
     bool small = b->min != CONFIG_COUNT && number < config_number(c, b->min);
     snprintf(reason, 200, "%s must be %s than or equal to %s", b->name, small ? "greater" : "less",
@@ -185,5 +185,5 @@ int64_t config_group_number(const struct config *c, const struct image *img, str
     const struct config_bounded *b = bounded_find(slice_from_text(name));
     struct config_node node = topic_config_node(c);
     int64_t value = group_config_number(img, group, name, &node);
-    return b != NULL ? within(c, b, value) : value;
+    return b != nullptr ? within(c, b, value) : value;
 }

@@ -95,7 +95,7 @@ static int protocol_check(const struct config *c, struct listener_address *l)
     snprintf(right, sizeof(right),
              "SSL for %.64s: nodes authenticate by certificate there, not by password", l->name);
     return config_refuse(
-        c, config_text(c, CONFIG_PROTOCOL_MAP) != NULL ? CONFIG_PROTOCOL_MAP : CONFIG_LISTENERS,
+        c, config_text(c, CONFIG_PROTOCOL_MAP) != nullptr ? CONFIG_PROTOCOL_MAP : CONFIG_LISTENERS,
         right);
 }
 
@@ -104,7 +104,7 @@ static int protocol_check(const struct config *c, struct listener_address *l)
 /* Kafka allows the same characters. The % is for the zone of an IPv6 address. */
 static bool is_host(const char *host)
 {
-    while (isalnum((uint8_t)*host) || (*host != '\0' && strchr("-_.:%", *host) != NULL))
+    while (isalnum((uint8_t)*host) || (*host != '\0' && strchr("-_.:%", *host) != nullptr))
         host++;
     return *host == '\0';
 }
@@ -138,7 +138,7 @@ static const struct listener_address *listener_find(const struct config *c, cons
     for (int i = 0; i < c->listeners_count; i++)
         if (strcasecmp(c->listeners[i].name, name) == 0)
             return &c->listeners[i];
-    return NULL;
+    return nullptr;
 }
 
 /* Kafka looks for the listener that is called like the protocol. */
@@ -146,10 +146,10 @@ static const struct listener_address *speaks(const struct config *c, const char 
 {
     const struct listener_address *found = listener_find(c, protocol);
     int wanted = protocol_parse(slice_from_text(protocol));
-    for (int i = 0; found == NULL && i < c->listeners_count; i++)
+    for (int i = 0; found == nullptr && i < c->listeners_count; i++)
         if (c->listeners[i].security_protocol == wanted)
             found = &c->listeners[i];
-    return found != NULL && found->security_protocol == wanted ? found : NULL;
+    return found != nullptr && found->security_protocol == wanted ? found : nullptr;
 }
 
 static bool is_port_taken(const struct config *c, int32_t port)
@@ -169,11 +169,11 @@ static int controller_choose(struct config *c)
 {
     const char *inter = config_text(c, CONFIG_INTER_BROKER_LISTENER);
     const char *protocol = config_text(c, CONFIG_INTER_BROKER_PROTOCOL);
-    const struct listener_address *beside = inter != NULL      ? listener_find(c, inter)
-                                            : protocol != NULL ? speaks(c, protocol)
-                                                               : NULL;
+    const struct listener_address *beside = inter != nullptr      ? listener_find(c, inter)
+                                            : protocol != nullptr ? speaks(c, protocol)
+                                                                  : nullptr;
     struct slice names = slice_from_text(config_text(c, CONFIG_CONTROLLER_LISTENERS)), name;
-    struct listener_address chosen = beside != NULL ? *beside : c->listeners[0];
+    struct listener_address chosen = beside != nullptr ? *beside : c->listeners[0];
     while (chosen.port != 0 && is_port_taken(c, chosen.port))
         chosen.port += QUORUM_PORT_ABOVE;
     if (c->is_controller || chosen.port == 0 || chosen.port > UINT16_MAX ||
@@ -248,7 +248,7 @@ static int without_hosts_drop(const struct config *c, struct listener_address *a
     int kept = 0;
     for (int i = 0; i < count; i++) {
         const struct listener_address *l = listener_find(c, all[i].name);
-        if (all[i].host[0] != '\0' || l == NULL || l->port != all[i].port)
+        if (all[i].host[0] != '\0' || l == nullptr || l->port != all[i].port)
             all[kept++] = all[i];
     }
     return MIN(kept, count);
@@ -266,7 +266,7 @@ static int advertised_check(struct config *c)
                 c, CONFIG_ADVERTISED_LISTENERS,
                 "an address that clients can connect to; leave the key out to answer with "
                 "the address each client used");
-        if (listener_find(c, a->name) == NULL &&
+        if (listener_find(c, a->name) == nullptr &&
             !is_in_list(c, CONFIG_CONTROLLER_LISTENERS, a->name))
             return config_refuse(c, CONFIG_ADVERTISED_LISTENERS, "names of entries in `listeners`");
     }
@@ -311,15 +311,15 @@ static int inter_broker_check(struct config *c)
         return 0;
     const char *name = config_text(c, CONFIG_INTER_BROKER_LISTENER);
     const char *protocol = config_text(c, CONFIG_INTER_BROKER_PROTOCOL);
-    const struct listener_address *found = name != NULL ? listener_find(c, name) : c->listeners;
-    if (found == NULL)
+    const struct listener_address *found = name != nullptr ? listener_find(c, name) : c->listeners;
+    if (found == nullptr)
         return config_refuse(c, CONFIG_INTER_BROKER_LISTENER, "the name of one of `listeners`");
-    if (protocol != NULL && name == NULL)
+    if (protocol != nullptr && name == nullptr)
         found = speaks(c, protocol);
-    if (found == NULL)
+    if (found == nullptr)
         return config_refuse(c, CONFIG_INTER_BROKER_PROTOCOL,
                              "the protocol of one of `listeners`, which other brokers then use");
-    if (protocol != NULL && strcmp(PROTOCOLS[found->security_protocol], protocol) != 0)
+    if (protocol != nullptr && strcmp(PROTOCOLS[found->security_protocol], protocol) != 0)
         return config_refuse(c, CONFIG_INTER_BROKER_PROTOCOL,
                              "the protocol of the listener in inter.broker.listener.name");
     memcpy(c->inter_broker_listener, found->name, sizeof(c->inter_broker_listener));
@@ -333,7 +333,7 @@ static int inter_broker_check(struct config *c)
 static int url_check(const struct config *c, enum config_key key, struct listener_address *out)
 {
     const char *text = config_text(c, key);
-    if (text == NULL ||
+    if (text == nullptr ||
         (listener_parse(slice_from_text(text), out) &&
          (strcasecmp(out->name, "http") == 0 || strcasecmp(out->name, "https") == 0)))
         return 0;
@@ -344,11 +344,11 @@ static int http_check(struct config *c)
 {
     const char *password = config_text(c, CONFIG_METRICS_PASSWORD);
     const char *user = config_text(c, CONFIG_METRICS_USER);
-    if (password != NULL && strlen(password) < METRICS_PASSWORD_MIN)
+    if (password != nullptr && strlen(password) < METRICS_PASSWORD_MIN)
         return config_refuse(c, CONFIG_METRICS_PASSWORD, "16 characters or more");
-    if (password == NULL && c->is_set[CONFIG_METRICS_USER])
+    if (password == nullptr && c->is_set[CONFIG_METRICS_USER])
         return config_refuse(c, CONFIG_METRICS_USER, "metrics.password as well");
-    if (password != NULL && (user == NULL || strchr(user, ':') != NULL))
+    if (password != nullptr && (user == nullptr || strchr(user, ':') != nullptr))
         return config_refuse(c, CONFIG_METRICS_USER, "a name without a colon");
     int rc = url_check(c, CONFIG_HTTP_LISTENER, &c->http);
     if (rc == 0)
@@ -392,7 +392,7 @@ static int overrides_check(const struct config *c)
     struct config_override o;
     FOR_EACH (g, c->given.items, c->given.count)
         if (config_override_parse(g->name, &o) && o.key == CONFIG_SSL_CLIENT_AUTH &&
-            listener_find(c, o.listener) == NULL && !is_https_port(c, o.listener) &&
+            listener_find(c, o.listener) == nullptr && !is_https_port(c, o.listener) &&
             strcmp(g->value, "none") != 0 &&
             !is_in_list(c, CONFIG_CONTROLLER_LISTENERS, o.listener))
             return config_refuse_given(g, false, "the name of one of `listeners` in the key");
@@ -405,10 +405,10 @@ static int mechanisms_check(const struct config *c)
 {
     struct config_override o;
     FOR_EACH (g, c->given.items, c->given.count) {
-        if (!config_override_parse(g->name, &o) || listener_find(c, o.listener) != NULL)
+        if (!config_override_parse(g->name, &o) || listener_find(c, o.listener) != nullptr)
             continue;
         o.listener[strcspn(o.listener, ".")] = '\0';
-        if (listener_find(c, o.listener) != NULL)
+        if (listener_find(c, o.listener) != nullptr)
             return config_refuse_given(g, true,
                                        "plain, scram-sha-256, scram-sha-512, oauthbearer or gssapi "
                                        "behind the listener's name in the key");
@@ -428,7 +428,7 @@ static int id_check(const struct config *c)
     const struct config_given *former = config_given_find(c, "broker.id");
     if (config_number(c, CONFIG_NODE_ID) < 0)
         return config_refuse(c, CONFIG_NODE_ID, "a number of 0 or more, different on each node");
-    if (id != NULL && former != NULL && strcmp(id->value, former->value) != 0)
+    if (id != nullptr && former != nullptr && strcmp(id->value, former->value) != 0)
         return config_refuse_given(former, false, "the same number as node.id, or remove this key");
     return 0;
 }

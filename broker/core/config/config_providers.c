@@ -39,23 +39,23 @@ static const char *from_environment(const struct variable *v, struct buffer *out
     char *name = slice_to_text(v->key);
     const char *value = getenv(name);
     free(name);
-    if (value == NULL)
+    if (value == nullptr)
         return "this environment variable is not set";
     buffer_append_slice(out, slice_from_text(value));
-    return NULL;
+    return nullptr;
 }
 
 static const char *from_file(const struct variable *v, struct buffer *out)
 {
     char *path = slice_to_text(v->path);
     struct properties p = {0};
-    const char *error = path != NULL ? properties_read(&p, path) : "it names no file";
+    const char *error = path != nullptr ? properties_read(&p, path) : "it names no file";
     struct slice value = SLICE_NULL;
     FOR_EACH (it, p.list.items, p.list.count)
         if (slice_equals_text(v->key, it->key))
             value = slice_from_text(it->value);
     buffer_append_slice(out, value);
-    error = !slice_is_null(value) ? NULL : error != NULL ? error : "the file has no such key";
+    error = !slice_is_null(value) ? nullptr : error != nullptr ? error : "the file has no such key";
     properties_deinit(&p);
     free(path);
     return error;
@@ -64,7 +64,7 @@ static const char *from_file(const struct variable *v, struct buffer *out)
 static const char *from_folder(const struct variable *v, struct buffer *out)
 {
     char path[4096];
-    if (slice_is_null(v->path) || memchr(v->key.data, '/', v->key.size) != NULL)
+    if (slice_is_null(v->path) || memchr(v->key.data, '/', v->key.size) != nullptr)
         return "it has to be a folder, a colon and the name of a file there";
     snprintf(path, sizeof(path), SLICE_FMT "/" SLICE_FMT, SLICE_ARG(v->path), SLICE_ARG(v->key));
     return text_file_read(path, out);
@@ -87,8 +87,8 @@ static bool is_declared(const struct providers *p, struct slice provider)
 static bool matches(const char *pattern, struct slice text)
 {
     struct regex *re;
-    bool all =
-        regex_new(REGEX_NAMES, slice_from_text(pattern), &re, NULL) == 0 && regex_matches(re, text);
+    bool all = regex_new(REGEX_NAMES, slice_from_text(pattern), &re, nullptr) == 0 &&
+               regex_matches(re, text);
     regex_free(re);
     return all;
 }
@@ -97,7 +97,7 @@ static bool matches(const char *pattern, struct slice text)
 static bool is_below(const char *folders, struct slice path)
 {
     struct slice rest = slice_from_text(folders), folder;
-    if (memmem(path.data, path.size, "..", 2) != NULL)
+    if (memmem(path.data, path.size, "..", 2) != nullptr)
         return false;
     while (names_next(&rest, &folder)) {
         while (folder.size > 1 && folder.data[folder.size - 1] == '/')
@@ -113,8 +113,8 @@ static bool is_below(const char *folders, struct slice path)
 static const char *value_of(const struct providers *p, const struct variable *v, struct buffer *out)
 {
     const char *class = option(p, v->provider, "class");
-    const char *dot = class != NULL ? strrchr(class, '.') : NULL;
-    const char *kind = dot != NULL ? dot + 1 : class != NULL ? class : "";
+    const char *dot = class != nullptr ? strrchr(class, '.') : nullptr;
+    const char *kind = dot != nullptr ? dot + 1 : class != nullptr ? class : "";
     const char *pattern = option(p, v->provider, "param.allowlist.pattern");
     const char *folders = option(p, v->provider, "param.allowed.paths");
     bool env = strcmp(kind, "EnvVarConfigProvider") == 0;
@@ -122,9 +122,9 @@ static const char *value_of(const struct providers *p, const struct variable *v,
     if (!env && !file && strcmp(kind, "DirectoryConfigProvider") != 0)
         return "config.providers.NAME.class has to be EnvVarConfigProvider, FileConfigProvider or "
                "DirectoryConfigProvider of org.apache.kafka.common.config.provider";
-    if (env && pattern != NULL && !matches(pattern, v->key))
+    if (env && pattern != nullptr && !matches(pattern, v->key))
         return "param.allowlist.pattern does not allow it";
-    if (!env && folders != NULL && !is_below(folders, v->path))
+    if (!env && folders != nullptr && !is_below(folders, v->path))
         return "param.allowed.paths does not allow it";
     return env ? from_environment(v, out) : file ? from_file(v, out) : from_folder(v, out);
 }
@@ -138,7 +138,7 @@ static bool variable_next(const struct providers *p, struct slice text, struct v
         if (text.data[at] != '$' || text.data[at + 1] != '{')
             continue;
         const uint8_t *end = memchr(text.data + at, '}', text.size - at);
-        if (end == NULL)
+        if (end == nullptr)
             return false;
         size_t size = (size_t)(end - text.data) - at;
         struct slice rest = slice_of(text.data + at + 2, size - 2);
@@ -147,9 +147,9 @@ static bool variable_next(const struct providers *p, struct slice text, struct v
         if (slice_is_null(rest) || !is_declared(p, v->provider))
             continue;
         const uint8_t *colon = memchr(rest.data, ':', rest.size);
-        size_t path_size = colon != NULL ? (size_t)(colon - rest.data) : 0;
-        v->path = colon != NULL ? slice_of(rest.data, path_size) : SLICE_NULL;
-        v->key = colon != NULL ? slice_of(colon + 1, rest.size - path_size - 1) : rest;
+        size_t path_size = colon != nullptr ? (size_t)(colon - rest.data) : 0;
+        v->path = colon != nullptr ? slice_of(rest.data, path_size) : SLICE_NULL;
+        v->key = colon != nullptr ? slice_of(colon + 1, rest.size - path_size - 1) : rest;
         return true;
     }
     return false;
@@ -159,7 +159,7 @@ static bool variable_next(const struct providers *p, struct slice text, struct v
 static struct slice without_line_end(struct slice value)
 {
     const uint8_t *end = memchr(value.data, '\n', value.size);
-    if (end != NULL && end == value.data + value.size - 1)
+    if (end != nullptr && end == value.data + value.size - 1)
         value.size -= value.size > 1 && end[-1] == '\r' ? 2 : 1;
     return value;
 }
@@ -169,9 +169,9 @@ const char *providers_fill_in(const struct providers *p, const char *text, struc
 {
     struct slice rest = slice_from_text(text);
     struct variable v;
-    const char *error = NULL;
+    const char *error = nullptr;
     *variable = SLICE_NULL;
-    while (error == NULL && variable_next(p, rest, &v)) {
+    while (error == nullptr && variable_next(p, rest, &v)) {
         struct buffer value = {0};
         size_t before = (size_t)(v.whole.data - rest.data);
         error = value_of(p, &v, &value);
@@ -190,7 +190,7 @@ const char *providers_fill_in(const struct providers *p, const char *text, struc
 static const char *given_find(const void *config, const char *key)
 {
     const struct config_given *g = config_given_find(config, key);
-    return g != NULL ? g->value : NULL;
+    return g != nullptr ? g->value : nullptr;
 }
 
 static int fill_in(const struct config *c, struct config_given *g)
@@ -199,7 +199,7 @@ static int fill_in(const struct config *c, struct config_given *g)
     struct slice variable;
     const char *error =
         providers_fill_in(&(struct providers){given_find, c}, g->value, &out, &variable);
-    if (error != NULL) {
+    if (error != nullptr) {
         LOG_ERROR("cannot fill in a setting",
                   "key=%s variable=\"" SLICE_FMT "\" reason=\"%s\" where=%s", g->name,
                   SLICE_ARG(variable), error, g->where);
@@ -208,13 +208,13 @@ static int fill_in(const struct config *c, struct config_given *g)
         g->value = slice_to_text(slice_trim(buffer_slice(&out)));
     }
     buffer_deinit(&out);
-    return error != NULL ? -EINVAL : 0;
+    return error != nullptr ? -EINVAL : 0;
 }
 
 int config_fill_in(struct config *c)
 {
     FOR_EACH (g, c->given.items, c->given.count)
-        if (g->unfilled == NULL && !config_is_provider(g->name) && fill_in(c, g) < 0)
+        if (g->unfilled == nullptr && !config_is_provider(g->name) && fill_in(c, g) < 0)
             return -EINVAL;
     return 0;
 }
@@ -223,9 +223,9 @@ const char *config_listener_text_now(const struct config *c, const char *listene
                                      enum config_key key, char **text)
 {
     const struct config_given *g = config_given_for_listener(c, listener, key);
-    if (g == NULL || g->unfilled == NULL) {
+    if (g == nullptr || g->unfilled == nullptr) {
         *text = slice_to_text(slice_from_text(config_listener_text(c, listener, key)));
-        return NULL;
+        return nullptr;
     }
     struct buffer out = {0};
     struct slice variable;
@@ -233,9 +233,9 @@ const char *config_listener_text_now(const struct config *c, const char *listene
         providers_fill_in(&(struct providers){given_find, c}, g->unfilled, &out, &variable);
     struct slice value = slice_trim(buffer_slice(&out));
     const char *first = config_listener_text(c, listener, key);
-    if (error == NULL && value.size == 0 && first != NULL && *first != '\0')
+    if (error == nullptr && value.size == 0 && first != nullptr && *first != '\0')
         error = "it has become empty";
-    *text = error == NULL ? slice_to_text(value) : NULL;
+    *text = error == nullptr ? slice_to_text(value) : nullptr;
     buffer_deinit(&out);
     return error;
 }

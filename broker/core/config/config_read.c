@@ -14,7 +14,7 @@
 static void breaks_allow(struct buffer *text)
 {
     uint8_t *at;
-    while (text->size > 0 && (at = memmem(text->data, text->size, "\xc2\xa0", 2)) != NULL) {
+    while (text->size > 0 && (at = memmem(text->data, text->size, "\xc2\xa0", 2)) != nullptr) {
         *at = ' ';
         memmove(at + 1, at + 2, text->size - (size_t)(at + 2 - text->data));
         text->size--;
@@ -26,7 +26,7 @@ static char *clean(const char *value, bool secret)
 {
     struct buffer text;
     const char *problem = text_decode(slice_from_text(value), &text);
-    CHECK(problem == NULL); /* it has no NUL */
+    CHECK(problem == nullptr); /* it has no NUL */
     if (!secret)
         breaks_allow(&text);
     char *out = slice_to_text(slice_trim(buffer_slice(&text)));
@@ -38,7 +38,7 @@ static void give(struct config *c, const char *name, const char *value, const ch
 {
     char *key = clean(name, false);
     const struct config_name *known = config_name_find(key);
-    char *usual = clean(value, known == NULL || config_is_secret(known->key));
+    char *usual = clean(value, known == nullptr || config_is_secret(known->key));
     config_give(c, key, usual, where);
     free(key);
     free(usual);
@@ -48,7 +48,7 @@ int config_set(struct config *c, const char *assignment)
 {
     char *copy = mem_strdup(assignment);
     char *equals = strchr(copy, '=');
-    if (equals == NULL) {
+    if (equals == nullptr) {
         /* It may be a part of a password, so it is not shown. */
         LOG_ERROR("bad setting", "where=--set right=\"key=value\"");
     } else {
@@ -56,7 +56,7 @@ int config_set(struct config *c, const char *assignment)
         give(c, copy, equals + 1, "--set");
     }
     free(copy);
-    return equals != NULL ? 0 : -EINVAL;
+    return equals != nullptr ? 0 : -EINVAL;
 }
 
 /* --- Files --- */
@@ -70,7 +70,7 @@ int config_read_file(struct config *c, const char *path)
                   "where=%s:%d right=\"four hexadecimal digits after \\u, or "
                   "\\\\ for a backslash\"",
                   path, p.wrong_line);
-    else if (error != NULL)
+    else if (error != nullptr)
         LOG_ERROR("cannot read the configuration", "file=%s error=\"%s\"", path, error);
     FOR_EACH (it, p.list.items, p.list.count) {
         char where[300];
@@ -78,7 +78,7 @@ int config_read_file(struct config *c, const char *path)
         give(c, it->key, it->value, where);
     }
     properties_deinit(&p);
-    return error == NULL ? 0 : -EINVAL;
+    return error == nullptr ? 0 : -EINVAL;
 }
 
 /* --- Environment --- */
@@ -107,7 +107,7 @@ static void underscores_restore(char *name)
 {
     static const char *const NAMES[] = {"sasl.ssl", "sasl.plaintext"};
     FOR_EACH (one, NAMES, ARRAY_COUNT(NAMES))
-        for (char *at; (at = strstr(name, *one)) != NULL;)
+        for (char *at; (at = strstr(name, *one)) != nullptr;)
             at[strlen("sasl")] = '_';
 }
 
@@ -115,14 +115,14 @@ static void underscores_restore(char *name)
 static bool is_setting(const char *name)
 {
     struct config_override override;
-    return config_name_find(name) != NULL || config_override_parse(name, &override) ||
-           config_foreign_guard(name) != NULL || config_is_provider(name);
+    return config_name_find(name) != nullptr || config_override_parse(name, &override) ||
+           config_foreign_guard(name) != nullptr || config_is_provider(name);
 }
 
 static void read_variables(struct config *c, char **environment, const char *prefix)
 {
     size_t skipped = strlen(prefix);
-    for (; *environment != NULL; environment++) {
+    for (; *environment != nullptr; environment++) {
         const char *variable = *environment;
         const char *equals = strchr(variable, '=');
         size_t size = equals ? (size_t)(equals - variable) : 0;

@@ -47,7 +47,7 @@ static char *number_usual(const struct topic_config *rule, const char *value)
 {
     char text[24];
     int64_t number =
-        rule->type == CONFIG_DOUBLE ? whole(strtod(value, NULL)) : strtoll(value, NULL, 10);
+        rule->type == CONFIG_DOUBLE ? whole(strtod(value, nullptr)) : strtoll(value, nullptr, 10);
     snprintf(text, sizeof(text), "%" PRId64, number);
     return mem_strdup(text);
 }
@@ -55,7 +55,7 @@ static char *number_usual(const struct topic_config *rule, const char *value)
 /* A limit may be a word, "-1", besides the numbers within its bounds. */
 static bool is_no_limit(const struct topic_config *rule, const char *value)
 {
-    return (rule->type == CONFIG_INT || rule->type == CONFIG_LONG) && rule->values != NULL &&
+    return (rule->type == CONFIG_INT || rule->type == CONFIG_LONG) && rule->values != nullptr &&
            strcmp(rule->values, value) == 0;
 }
 
@@ -63,13 +63,13 @@ static bool is_no_limit(const struct topic_config *rule, const char *value)
  * would keep all records until the disk is full. */
 static bool is_missing(const struct topic_config *rule, const char *usual)
 {
-    return rule->type == CONFIG_LIST && *usual == '\0' && rule->default_value != NULL &&
+    return rule->type == CONFIG_LIST && *usual == '\0' && rule->default_value != nullptr &&
            *rule->default_value != '\0';
 }
 
 char *config_value_usual(const struct topic_config *rule, const char *value)
 {
-    char *usual = NULL;
+    char *usual = nullptr;
     if (is_no_limit(rule, value))
         return mem_strdup(value);
     if (rule->type == CONFIG_LIST)
@@ -80,10 +80,10 @@ char *config_value_usual(const struct topic_config *rule, const char *value)
         usual = word_usual(rule->values, value);
     if (is_missing(rule, usual) || !topic_config_allows(rule, slice_from_text(usual))) {
         free(usual);
-        return NULL;
+        return nullptr;
     }
     bool is_whole = rule->type == CONFIG_INT || rule->type == CONFIG_LONG ||
-                    (rule->type == CONFIG_DOUBLE && rule->default_value == NULL);
+                    (rule->type == CONFIG_DOUBLE && rule->default_value == nullptr);
     if (!is_whole)
         return usual;
     char *number = number_usual(rule, usual);
@@ -106,10 +106,10 @@ static void words_right(const char *words, char *out, size_t size)
 
 void config_value_right(const struct topic_config *rule, char *out, size_t size)
 {
-    const char *beside = rule->values != NULL ? ", or -1 for no limit" : "";
+    const char *beside = rule->values != nullptr ? ", or -1 for no limit" : "";
     if (rule->type == CONFIG_BOOLEAN) {
         snprintf(out, size, "true or false");
-    } else if (rule->type == CONFIG_LIST && rule->values == NULL) {
+    } else if (rule->type == CONFIG_LIST && rule->values == nullptr) {
         snprintf(out, size, "at least one entry");
     } else if (rule->type == CONFIG_STRING || rule->type == CONFIG_LIST) {
         words_right(rule->values, out, size);

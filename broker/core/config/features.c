@@ -26,20 +26,20 @@ const struct feature *feature_find(struct slice name)
     for (int i = 0; i < features_count; i++)
         if (slice_equals_text(name, features[i].name))
             return &features[i];
-    return NULL;
+    return nullptr;
 }
 
 int16_t feature_level(const struct image *img, const struct feature *f)
 {
     struct slice set = SLICE_NULL;
     char text[8] = "";
-    if (f->level > LEVEL_FIRST && (img == NULL || level_of(img) < f->level))
+    if (f->level > LEVEL_FIRST && (img == nullptr || level_of(img) < f->level))
         return 0;
-    if (img != NULL)
+    if (img != nullptr)
         set = image_resource_config(img, RESOURCE_FEATURE, FEATURES_RESOURCE,
                                     slice_from_text(f->name));
     if (slice_is_null(set))
         return f->initial;
     memcpy(text, set.data, MIN(set.size, sizeof(text) - 1));
-    return (int16_t)strtol(text, NULL, 10);
+    return (int16_t)strtol(text, nullptr, 10);
 }

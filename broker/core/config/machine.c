@@ -64,7 +64,7 @@ static void path_append(struct buffer *out, struct slice path)
 static bool mount_has(struct slice mount, struct slice controllers)
 {
     const uint8_t *dash = memmem(mount.data, mount.size, " - ", 3);
-    if (dash == NULL)
+    if (dash == nullptr)
         return false;
     struct slice tail = slice_of(dash + 3, (size_t)(mount.data + mount.size - dash - 3)), first;
     if (controllers.size == 0)
@@ -82,7 +82,7 @@ static struct slice group_below(struct slice group, struct slice mount)
     struct buffer top = {0};
     if (!slice_next(&group, ':', &id) || !slice_next(&group, ':', &controllers) ||
         group.size == 0 || !mount_has(mount, controllers) ||
-        memmem(group.data, group.size, "/..", 3) != NULL)
+        memmem(group.data, group.size, "/..", 3) != nullptr)
         return SLICE_NULL;
     path_append(&top, word_at(mount, 3));
     size_t size = top.size > 1 ? top.size : 0;
@@ -100,7 +100,7 @@ static struct buffer file_read(struct slice folder, const char *name)
     char path[PATH_MAX];
     struct buffer text = {0};
     int size = snprintf(path, sizeof(path), SLICE_FMT "/%s", SLICE_ARG(folder), name);
-    if (size >= (int)sizeof(path) || text_file_bytes(path, &text) != NULL)
+    if (size >= (int)sizeof(path) || text_file_bytes(path, &text) != nullptr)
         buffer_clear(&text);
     return text;
 }

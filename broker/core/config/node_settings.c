@@ -53,7 +53,7 @@ static enum config_key dynamic_find(struct slice name)
 
 bool node_setting_is_dynamic(struct slice name)
 {
-    return dynamic_find(name) != CONFIG_COUNT || config_foreign_find(name) != NULL;
+    return dynamic_find(name) != CONFIG_COUNT || config_foreign_find(name) != nullptr;
 }
 
 /* --- Current values --- */
@@ -75,7 +75,7 @@ struct layers {
 static struct layers layers_of(const struct config *c, const struct image *img, struct slice name)
 {
     int32_t node_id = (int32_t)config_number(c, CONFIG_NODE_ID);
-    if (img == NULL)
+    if (img == nullptr)
         return (struct layers){SLICE_NULL, SLICE_NULL};
     return (struct layers){image_broker_config(img, node_id, name),
                            image_cluster_config(img, name)};
@@ -126,12 +126,12 @@ static int64_t threads_of(const struct config *c, struct layers l, struct slice 
     const struct topic_config *foreign = config_foreign_find(name);
     if (dynamic_find(name) == CONFIG_REPLICA_FETCHERS) /* the steps begin at Kafka's default */
         return MAX(number_of(c, l, CONFIG_REPLICA_FETCHERS), (int64_t)1);
-    if (foreign == NULL)
+    if (foreign == nullptr)
         return threads_or_processors(c, number_of(c, l, dynamic_find(name)));
     struct slice value = !slice_is_null(l.own) ? l.own : l.everywhere;
     char text[24] = "";
     memcpy(text, value.data, slice_is_null(value) ? 0 : MIN(value.size, sizeof(text) - 1));
-    return strtoll(text[0] != '\0' ? text : foreign->default_value, NULL, 10);
+    return strtoll(text[0] != '\0' ? text : foreign->default_value, nullptr, 10);
 }
 
 static enum error_code check_threads(const struct config *c, const struct image *img,
@@ -153,7 +153,7 @@ static bool is_zero(struct slice value)
     char text[32];
     snprintf(text, sizeof(text), "%.*s", (int)MIN(value.size, sizeof(text) - 1),
              (const char *)value.data);
-    return strtoll(text, NULL, 10) == 0;
+    return strtoll(text, nullptr, 10) == 0;
 }
 
 /* Returns why a value is refused at run time, or NULL. Kafka refuses some values there that its
@@ -163,11 +163,11 @@ static const char *not_now(const struct config *c, const struct image *img, enum
 {
     int64_t number = 0;
     if (key == CONFIG_CONNECTIONS_PER_IP_OVERRIDES)
-        return address_overrides_valid(value) ? NULL : "it has to be a list of address:count";
+        return address_overrides_valid(value) ? nullptr : "it has to be a list of address:count";
     if (key == CONFIG_CORDONED_LOG_DIRS)
-        return NULL; /* cordons_check_change() checks it */
+        return nullptr; /* cordons_check_change() checks it */
     if (key == CONFIG_LETTERS_PREFIX)
-        return NULL;
+        return nullptr;
     if (parse(key, value, &number) != 0)
         return key == CONFIG_LETTERS_CREATE
                    ? "it has to be true or false"
@@ -179,7 +179,7 @@ static const char *not_now(const struct config *c, const struct image *img, enum
         return "it can be 0 only where max.connections.per.ip.overrides is set";
     if (!config_group_default_fits(c, key, number))
         return "it has to be between the minimum and the maximum that other keys set";
-    return NULL;
+    return nullptr;
 }
 
 enum error_code node_setting_check(const struct config *c, const struct image *img, bool everywhere,
@@ -188,10 +188,10 @@ enum error_code node_setting_check(const struct config *c, const struct image *i
     enum config_key key = dynamic_find(op->name);
     const struct topic_config *foreign = config_foreign_find(op->name);
     if (op->operation == CONFIG_SET) {
-        if (foreign != NULL && topic_config_check(foreign, op->value, reason) != ERR_NONE)
+        if (foreign != nullptr && topic_config_check(foreign, op->value, reason) != ERR_NONE)
             return ERR_INVALID_REQUEST;
-        const char *right = key != CONFIG_COUNT ? not_now(c, img, key, op->value) : NULL;
-        if (right != NULL)
+        const char *right = key != CONFIG_COUNT ? not_now(c, img, key, op->value) : nullptr;
+        if (right != nullptr)
             return refuse(reason, op->name, op->value, right);
         if (slice_equals_text(op->name, config_name(CONFIG_RETENTION_MS)) && is_zero(op->value))
             return refuse(reason, op->name, op->value, "it has to be -1, or at least 1");

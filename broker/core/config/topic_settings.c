@@ -21,7 +21,7 @@
 static struct slice broker_name(const char *name)
 {
     const struct topic_config *setting = topic_config_find(slice_from_text(name));
-    if (setting == NULL || setting->server_names == NULL)
+    if (setting == nullptr || setting->server_names == nullptr)
         return slice_from_text(name);
     return slice_of(setting->server_names, strcspn(setting->server_names, " "));
 }
@@ -30,7 +30,7 @@ static struct slice topic_setting(const struct config *c, const struct image *im
                                   const struct image_topic *topic, const char *name)
 {
     struct slice own = topic ? image_topic_config(topic, slice_from_text(name)) : SLICE_NULL;
-    if (!slice_is_null(own) || img == NULL)
+    if (!slice_is_null(own) || img == nullptr)
         return own;
     struct slice wide = broker_name(name);
     int32_t node_id = (int32_t)config_number(c, CONFIG_NODE_ID);
@@ -53,7 +53,7 @@ static int64_t topic_setting_number(const struct config *c, const struct image *
         return fallback;
     memcpy(text, value.data, value.size);
     text[value.size] = '\0';
-    return strtoll(text, NULL, 10);
+    return strtoll(text, nullptr, 10);
 }
 
 static bool topic_setting_true(const struct config *c, const struct image *img,
@@ -102,9 +102,9 @@ static int8_t codec_of(struct slice name)
 int64_t topic_retention_from_ms(const struct image *img, const struct image_topic *topic)
 {
     struct slice name = SLICE(RETENTION_FROM_MS);
-    struct slice text = topic != NULL ? image_topic_config(topic, name) : SLICE_NULL;
+    struct slice text = topic != nullptr ? image_topic_config(topic, name) : SLICE_NULL;
     int64_t ms;
-    if (slice_is_null(text) && img != NULL)
+    if (slice_is_null(text) && img != nullptr)
         text = image_resource_config(img, RESOURCE_TIER, TIER_RESOURCE, name);
     return slice_to_number(text, 0, INT64_MAX, &ms) ? ms : 0;
 }
@@ -132,7 +132,7 @@ static void log_settings(const struct config *c, const struct image *img,
     out->max_compaction_lag_ms = NUMBER("max.compaction.lag.ms", CLEANER_LAG_MAX_MS);
     char *ratio =
         slice_to_text(text_or(c, img, topic, "min.cleanable.dirty.ratio", CONFIG_CLEANER_RATIO));
-    out->min_cleanable_dirty_ratio = strtod(ratio, NULL);
+    out->min_cleanable_dirty_ratio = strtod(ratio, nullptr);
     free(ratio);
     out->delete_enabled = contains(policy, "delete");
     out->compact_enabled = contains(policy, "compact");
@@ -141,7 +141,7 @@ static void log_settings(const struct config *c, const struct image *img,
 static bool has_objects(const struct image_topic *topic)
 {
     FOR_EACH (p, topic->partitions, topic->partitions_count)
-        if (p->tier != NULL && p->tier->objects > 0)
+        if (p->tier != nullptr && p->tier->objects > 0)
             return true;
     return false;
 }
@@ -150,7 +150,7 @@ static bool has_objects(const struct image_topic *topic)
 static bool uploads(const struct image *img, const struct image_topic *topic)
 {
     return (topic_is_mirrored(topic) && level_of(img) >= LEVEL_TIER_HOLDS) ||
-           topic_allows(topic_kind_of(topic), TOPIC_UPLOAD, NULL) == ERR_NONE;
+           topic_allows(topic_kind_of(topic), TOPIC_UPLOAD, nullptr) == ERR_NONE;
 }
 
 /* A topic that may not upload still reads the objects that it has. One that leaves the tier still
@@ -163,7 +163,7 @@ static void tier_settings(const struct config *c, const struct image *img,
     int64_t local_bytes = NUMBER("local.retention.bytes", LOCAL_RETENTION_BYTES);
     int64_t lag_ms = NUMBER("remote.copy.lag.ms", TIER_LAG_MS);
     int64_t lag_bytes = NUMBER("remote.copy.lag.bytes", TIER_LAG_BYTES);
-    bool asked = img != NULL && topic != NULL && image_topic_is_tiered(img, topic);
+    bool asked = img != nullptr && topic != nullptr && image_topic_is_tiered(img, topic);
     bool may_upload = asked && uploads(img, topic);
     tier->enabled = may_upload || (asked && has_objects(topic));
     tier->copy_disabled =
@@ -213,7 +213,7 @@ void topic_partition_config(const struct config *c, const struct image *img,
         .min_insync_replicas = (int32_t)NUMBER("min.insync.replicas", MIN_INSYNC),
         .write_caching = topic_setting_true(c, img, topic, "write.caching", CONFIG_WRITE_CACHING),
         .unclean_elections =
-            img != NULL && topic_config_number(img, topic, TOPIC_UNCLEAN_ELECTION, NULL) != 0,
+            img != nullptr && topic_config_number(img, topic, TOPIC_UNCLEAN_ELECTION, nullptr) != 0,
         .replica_lag_time_max_ms = config_number(c, CONFIG_REPLICA_LAG_MS),
     };
     log_settings(c, img, topic, &out->log);

@@ -10,15 +10,15 @@
 static const struct group_kind *const KINDS[] = {
     &SHARE_KIND,
     &STREAMS_KIND,
-    NULL,
+    nullptr,
 };
 
 const struct group_kind *group_kind_of(struct slice blob)
 {
-    for (const struct group_kind *const *kind = KINDS; *kind != NULL && blob.size > 0; kind++)
+    for (const struct group_kind *const *kind = KINDS; *kind != nullptr && blob.size > 0; kind++)
         if (blob.data[0] == (*kind)->blob_version)
             return *kind;
-    return NULL;
+    return nullptr;
 }
 
 /* event_end() releases its image. */
@@ -54,11 +54,11 @@ bool group_kind_decode(struct groups *gs, struct slice id, struct slice blob,
 void group_kind_free(struct hosted_group *g)
 {
     CHECK(g->held.count == 0);
-    if (g->kind != NULL)
+    if (g->kind != nullptr)
         g->kind->free(g->state);
     vec_deinit(&g->held);
-    g->kind = NULL;
-    g->state = NULL;
+    g->kind = nullptr;
+    g->state = nullptr;
     g->unwritten = false;
 }
 
@@ -133,11 +133,11 @@ static enum error_code check_turn(struct groups *gs, const struct kind_request *
                                   const struct hosted_group *g)
 {
     bool has_offsets = false;
-    if (!r->make || g->kind != NULL || g->consumer != NULL || !group_is_empty(g))
+    if (!r->make || g->kind != nullptr || g->consumer != nullptr || !group_is_empty(g))
         return ERR_GROUP_ID_NOT_FOUND;
     if (!group_is_idle(g))
         return ERR_COORDINATOR_LOAD_IN_PROGRESS; /* the client tries again */
-    if (r->kind->check_commit != NULL)
+    if (r->kind->check_commit != nullptr)
         return ERR_NONE;
     enum error_code err = group_has_offsets(gs, r->id, &has_offsets);
     return err == ERR_NONE && (has_offsets || g->classic.generation > 0) ? ERR_GROUP_ID_NOT_FOUND
@@ -147,7 +147,7 @@ static enum error_code check_turn(struct groups *gs, const struct kind_request *
 static void run(struct groups *gs, struct group_slot *slot, struct hosted_group *g,
                 const struct kind_request *r, struct group_wait *wait) HOLDS(slot->lock)
 {
-    bool is_new = g->kind == NULL;
+    bool is_new = g->kind == nullptr;
     if (is_new) {
         group_reset(gs, g);
         g->kind = r->kind;
@@ -172,17 +172,17 @@ static void run(struct groups *gs, struct group_slot *slot, struct hosted_group 
 void groups_kind_request(struct groups *gs, struct request *req, const struct kind_request *r)
 {
     struct group_slot *slot = groups_slot(gs, r->id);
-    struct hosted_group *g = NULL;
+    struct hosted_group *g = nullptr;
     mutex_lock(&slot->lock);
     enum error_code err = group_slot_check(gs, slot);
     const struct hosted_group *known = map_find(&slot->groups, r->id);
-    if (err == ERR_NONE && known != NULL && known->gone && r->make)
+    if (err == ERR_NONE && known != nullptr && known->gone && r->make)
         err = ERR_COORDINATOR_LOAD_IN_PROGRESS; /* its deletion is still being written */
     if (err == ERR_NONE)
         err = group_slot_find(gs, slot, r->id, r->make, &g);
-    bool exists = g != NULL;
-    if (err == ERR_NONE && (g == NULL || g->kind != r->kind))
-        err = g == NULL ? ERR_GROUP_ID_NOT_FOUND : check_turn(gs, r, g);
+    bool exists = g != nullptr;
+    if (err == ERR_NONE && (g == nullptr || g->kind != r->kind))
+        err = g == nullptr ? ERR_GROUP_ID_NOT_FOUND : check_turn(gs, r, g);
     if (err == ERR_NONE && r->grows)
         err = group_charge(slot, r->id, g, req);
     if (err == ERR_NONE)
@@ -200,20 +200,20 @@ enum error_code groups_kind_look(struct groups *gs, const struct kind_request *r
                                  struct arena *arena, struct slice *message)
 {
     struct group_slot *slot = groups_slot(gs, r->id);
-    struct hosted_group *g = NULL;
+    struct hosted_group *g = nullptr;
     bool owned = false;
     *message = SLICE_NULL;
     mutex_lock(&slot->lock);
     enum error_code err = group_slot_check(gs, slot);
     if (err == ERR_NONE)
         err = group_slot_peek(gs, slot, r->id, &g, &owned);
-    if (err == ERR_NONE && g != NULL && g->kind == r->kind) {
+    if (err == ERR_NONE && g != nullptr && g->kind == r->kind) {
         struct kind_event e = event_begin(gs, r->id);
         r->run(g->state, &e, r->arg);
         event_end(&e);
     } else if (err == ERR_NONE) {
         err = ERR_GROUP_ID_NOT_FOUND;
-        *message = not_found(r, g != NULL, arena);
+        *message = not_found(r, g != nullptr, arena);
     }
     mutex_unlock(&slot->lock);
     if (owned)

@@ -90,7 +90,7 @@ static void slot_follow(struct groups *gs, struct group_slot *slot, const struct
 enum error_code group_slot_check(struct groups *gs, struct group_slot *slot)
 {
     struct image *img = quorum_image(gs->parts.quorum);
-    if (img == NULL)
+    if (img == nullptr)
         return ERR_COORDINATOR_NOT_AVAILABLE;
     slot_follow(gs, slot, img);
     image_unref(img);
@@ -104,7 +104,7 @@ static enum error_code load(struct groups *gs, struct slice id, struct hosted_gr
 {
     struct arena arena;
     struct slice blob;
-    *g = NULL;
+    *g = nullptr;
     arena_init(&arena, 0);
     int rc = quorum_read_group(gs->parts.quorum, id, &arena, &blob);
     if (rc == 0 && !slice_is_null(blob)) {
@@ -120,8 +120,8 @@ static enum error_code load(struct groups *gs, struct slice id, struct hosted_gr
 static size_t bytes_of(const struct hosted_group *g)
 {
     return sizeof(*g) + MAPS_BYTES + g->id_size + group_classic_bytes(&g->classic) +
-           (g->consumer != NULL ? group_consumer_bytes(g->consumer) : 0) +
-           (g->kind != NULL ? g->kind->bytes(g->state) : 0);
+           (g->consumer != nullptr ? group_consumer_bytes(g->consumer) : 0) +
+           (g->kind != nullptr ? g->kind->bytes(g->state) : 0);
 }
 
 static void measure(struct hosted_group *g)
@@ -160,17 +160,17 @@ enum error_code group_slot_find(struct groups *gs, struct group_slot *slot, stru
                                 bool make, struct hosted_group **g)
 {
     *g = map_find(&slot->groups, id);
-    if (*g != NULL) {
+    if (*g != nullptr) {
         (*g)->gone = (*g)->gone && !make;
-        *g = (*g)->gone ? NULL : *g;
+        *g = (*g)->gone ? nullptr : *g;
         return ERR_NONE;
     }
     enum error_code err = load(gs, id, g);
     if (err != ERR_NONE)
         return err;
-    if (*g == NULL && make)
+    if (*g == nullptr && make)
         *g = group_new(gs);
-    if (*g != NULL)
+    if (*g != nullptr)
         host(gs, slot, id, *g);
     return ERR_NONE;
 }
@@ -179,11 +179,11 @@ enum error_code group_slot_peek(struct groups *gs, struct group_slot *slot, stru
                                 struct hosted_group **g, bool *owned)
 {
     *g = map_find(&slot->groups, id);
-    *owned = *g == NULL;
-    if (*g != NULL && (*g)->gone)
-        *g = NULL;
+    *owned = *g == nullptr;
+    if (*g != nullptr && (*g)->gone)
+        *g = nullptr;
     enum error_code err = *owned ? load(gs, id, g) : ERR_NONE;
-    if (*owned && *g != NULL && !group_is_empty(*g)) {
+    if (*owned && *g != nullptr && !group_is_empty(*g)) {
         *owned = false;
         host(gs, slot, id, *g);
     }
@@ -264,15 +264,15 @@ static void write_ended(struct groups *gs, struct group_slot *slot, struct slice
                         struct hosted_group *g, const struct group_write *w) HOLDS(slot->lock)
 {
     enum error_code err = write_error(w->err);
-    bool is_lost = err != ERR_NONE && (g->kind != NULL || g->consumer != NULL);
+    bool is_lost = err != ERR_NONE && (g->kind != nullptr || g->consumer != nullptr);
     struct group_outcome *o = group_outcome_new();
     if (is_lost)
         group_sessions_suspend(slot, id, g);
     if (is_lost)
         group_abandon(g, err, &o->fx);
-    else if (g->kind != NULL)
+    else if (g->kind != nullptr)
         group_kind_persisted(gs, slot, id, g, w->number);
-    else if (g->consumer != NULL)
+    else if (g->consumer != nullptr)
         group_consumer_persisted(g->consumer, w->number, &o->fx);
     else
         group_classic_persisted(&g->classic, w->number, err, clock_monotonic_ms(), &o->fx);
@@ -293,10 +293,10 @@ static void write_arrived(struct inbox_message *message)
         LOG_WARN("could not write a group's state", "group=" SLICE_FMT " error=%s", SLICE_ARG(id),
                  error_name(w->err));
     mutex_lock(&slot->lock);
-    struct hosted_group *g = slot->epoch == w->slot_epoch ? map_find(&slot->groups, id) : NULL;
+    struct hosted_group *g = slot->epoch == w->slot_epoch ? map_find(&slot->groups, id) : nullptr;
     /* A group that was read again starts to number its writes anew, so an older number means
      * nothing. */
-    if (g != NULL && g->life == w->life)
+    if (g != nullptr && g->life == w->life)
         write_ended(gs, slot, id, g, w);
     mutex_unlock(&slot->lock);
     buffer_deinit(&w->id);
@@ -358,7 +358,7 @@ static void rearm(void *arg)
 {
     struct groups *gs = arg;
     int64_t due_ms = gs->lapsed ? 0 : gs->expiry_due_ms;
-    if (gs->timer == NULL || atomic_load(&gs->stopped))
+    if (gs->timer == nullptr || atomic_load(&gs->stopped))
         return;
     FOR_EACH (slot, gs->slots, COORDINATOR_SLOTS) {
         mutex_lock(&slot->lock);
@@ -393,7 +393,7 @@ static void tick(struct groups *gs, struct group_slot *slot, struct slice id,
                  struct hosted_group *g, int64_t now_ms) HOLDS(slot->lock)
 {
     struct group_outcome *o = group_outcome_new();
-    if (g->kind != NULL)
+    if (g->kind != nullptr)
         group_kind_tick(gs, slot, id, g, now_ms);
     else
         group_tick(gs, id, g, now_ms, &o->fx);
@@ -411,11 +411,11 @@ static void session_end(void *now_ms, struct slice member_id, int64_t *time_ms)
 void groups_expel(struct groups *gs, struct slice id)
 {
     struct group_slot *slot = groups_slot(gs, id);
-    struct hosted_group *g = NULL;
+    struct hosted_group *g = nullptr;
     int64_t now_ms = clock_monotonic_ms();
     mutex_lock(&slot->lock);
     if (group_slot_check(gs, slot) == ERR_NONE &&
-        group_slot_find(gs, slot, id, false, &g) == ERR_NONE && g != NULL) {
+        group_slot_find(gs, slot, id, false, &g) == ERR_NONE && g != nullptr) {
         group_each_session(g, session_end, &now_ms);
         tick(gs, slot, id, g, now_ms);
         group_slot_due(gs, slot, g);
@@ -525,8 +525,8 @@ static void settle(struct groups *gs, const struct image *img)
 static void others_heard(void *arg)
 {
     struct groups *gs = arg;
-    struct image *img = atomic_load(&gs->stopped) ? NULL : quorum_image(gs->parts.quorum);
-    if (img != NULL)
+    struct image *img = atomic_load(&gs->stopped) ? nullptr : quorum_image(gs->parts.quorum);
+    if (img != nullptr)
         settle(gs, img);
     image_unref(img);
 }
@@ -539,7 +539,7 @@ static void follow(void *arg)
         return; /* the quorum may be gone, too */
     atomic_store(&gs->follow_asked, false);
     struct image *img = quorum_image(gs->parts.quorum);
-    if (img == NULL)
+    if (img == nullptr)
         return;
     struct slots_load *load = mem_zalloc(sizeof(*load));
     load->gs = gs;
@@ -581,7 +581,7 @@ static void timer_new(void *arg)
     thread_assert(&NET);
     struct groups *gs = arg;
     gs->timer = evtimer_new(gs->parts.thread->base, on_timer, gs);
-    CHECK(gs->timer != NULL);
+    CHECK(gs->timer != nullptr);
     gs->takeover = takeover_new(&gs->parts, others_heard, gs);
     int64_t now_ms = clock_monotonic_ms();
     gs->expiry_due_ms = now_ms + config_number(gs->parts.config, CONFIG_OFFSETS_CHECK_MS);
@@ -594,7 +594,7 @@ static void timer_free(void *arg)
     struct groups *gs = arg;
     takeover_stop(gs->takeover);
     event_free(gs->timer);
-    gs->timer = NULL;
+    gs->timer = nullptr;
 }
 
 struct groups *groups_start(const struct services *parts)
@@ -614,7 +614,7 @@ struct groups *groups_start(const struct services *parts)
 
 void groups_stop(struct groups *gs)
 {
-    if (gs == NULL)
+    if (gs == nullptr)
         return;
     atomic_store(&gs->stopped, true);
     FOR_EACH (slot, gs->slots, COORDINATOR_SLOTS) {
@@ -628,7 +628,7 @@ void groups_stop(struct groups *gs)
 
 void groups_free(struct groups *gs)
 {
-    if (gs == NULL)
+    if (gs == nullptr)
         return;
     groups_expire_stop(gs);
     FOR_EACH (slot, gs->slots, COORDINATOR_SLOTS) {

@@ -37,7 +37,7 @@ static void classic_read(struct awaiting *a, const struct group_classic *g)
 {
     LIST_FOR_EACH (m, &g->members, struct group_member, link) {
         struct wait w = {m->client_id, m->client_host, g->state_since_ms, GROUP_NEVER, false};
-        if (g->state == GROUP_PREPARING_REBALANCE && m->join_token == NULL) {
+        if (g->state == GROUP_PREPARING_REBALANCE && m->join_token == nullptr) {
             w.deadline_ms = g->join_deadline_ms;
             w.stays = !slice_is_null(m->instance_id);
         } else if (g->state == GROUP_COMPLETING_REBALANCE && slice_equal(m->id, g->leader) &&
@@ -75,12 +75,12 @@ void groups_awaited(struct groups *gs, struct slice id, struct arena *arena,
     out->awaited = node_facts_awaited_member_array(arena, NAMED_MAX);
     mutex_lock(&slot->lock);
     /* A group that rebalances is in memory. */
-    const struct hosted_group *g = slot->ours ? map_find(&slot->groups, id) : NULL;
-    if (g != NULL && g->kind == &STREAMS_KIND)
+    const struct hosted_group *g = slot->ours ? map_find(&slot->groups, id) : nullptr;
+    if (g != nullptr && g->kind == &STREAMS_KIND)
         streams_read(&a, g->state);
-    else if (g != NULL && g->consumer != NULL)
+    else if (g != nullptr && g->consumer != nullptr)
         consumer_read(&a, g->consumer);
-    else if (g != NULL && g->kind == NULL)
+    else if (g != nullptr && g->kind == nullptr)
         classic_read(&a, &g->classic);
     mutex_unlock(&slot->lock);
 }

@@ -11,11 +11,12 @@
 static enum error_code enter(struct groups *gs, struct group_slot *slot, struct slice id, bool make,
                              struct hosted_group **g) HOLDS(slot->lock)
 {
-    *g = NULL;
+    *g = nullptr;
     enum error_code err = group_slot_check(gs, slot);
     if (err == ERR_NONE)
         err = group_slot_find(gs, slot, id, make, g);
-    if (err == ERR_NONE && (*g == NULL || (*g)->kind != NULL || ((*g)->consumer == NULL && !make)))
+    if (err == ERR_NONE &&
+        (*g == nullptr || (*g)->kind != nullptr || ((*g)->consumer == nullptr && !make)))
         err = ERR_GROUP_ID_NOT_FOUND;
     return err;
 }
@@ -23,9 +24,9 @@ static enum error_code enter(struct groups *gs, struct group_slot *slot, struct 
 static bool turn(struct groups *gs, struct slice id, struct hosted_group *g,
                  const struct consumer_event *event, struct group_effects *fx)
 {
-    if (g->consumer == NULL && !group_is_empty(g))
+    if (g->consumer == nullptr && !group_is_empty(g))
         return group_upgrade(gs, id, g, event, fx);
-    if (g->consumer == NULL)
+    if (g->consumer == nullptr)
         group_turn_consumer(gs, id, g, event->img);
     group_configure(gs, id, g, event->img);
     return true;
@@ -57,7 +58,7 @@ static enum error_code heartbeat(struct groups *gs, struct slice id, struct host
         group_wait_park(in->token);
         group_consumer_heartbeat(g->consumer, in, &event, fx);
         struct consumer_member *m = group_consumer_find(g->consumer, in->member_id);
-        if (m != NULL)
+        if (m != nullptr)
             group_note_given_up(gs, id, &m->given_up);
         log_epoch(g, id, before);
         group_downgrade(gs, id, g, &event, fx);
@@ -73,7 +74,7 @@ static enum error_code heartbeat_apply(struct groups *gs, struct group_slot *slo
     struct group_outcome *o = group_outcome_new();
     enum error_code err = heartbeat(gs, id, g, in, &o->fx);
     group_outcome_apply(gs, slot, id, g, o);
-    if (g->consumer != NULL && g->consumer->epoch == 0 && group_is_idle(g))
+    if (g->consumer != nullptr && g->consumer->epoch == 0 && group_is_idle(g))
         group_free(map_remove(&slot->groups, id)); /* refused, so the new group does not exist */
     else
         group_slot_due(gs, slot, g);
@@ -206,13 +207,13 @@ struct consumer_view groups_describe_consumer(struct groups *gs, struct slice id
 {
     struct group_slot *slot = groups_slot(gs, id);
     struct consumer_view view = {.state = "", .assignor = SLICE("")};
-    struct hosted_group *g = NULL;
+    struct hosted_group *g = nullptr;
     bool owned = false;
     mutex_lock(&slot->lock);
     view.err = group_slot_check(gs, slot);
     if (view.err == ERR_NONE)
         view.err = group_slot_peek(gs, slot, id, &g, &owned);
-    if (view.err == ERR_NONE && (g == NULL || g->consumer == NULL))
+    if (view.err == ERR_NONE && (g == nullptr || g->consumer == nullptr))
         view.err = ERR_GROUP_ID_NOT_FOUND;
     if (view.err == ERR_NONE)
         view_fill(arena, g->consumer, &view);

@@ -60,7 +60,7 @@ static void forget_gone(struct group_slot *slot, struct slice id)
 {
     mutex_lock(&slot->lock);
     struct hosted_group *g = map_find(&slot->groups, id);
-    if (g != NULL && g->gone)
+    if (g != nullptr && g->gone)
         group_free(map_remove(&slot->groups, id));
     mutex_unlock(&slot->lock);
 }
@@ -81,15 +81,15 @@ static enum error_code check_delete(struct groups *gs, struct group_slot *slot, 
                                     struct hosted_group **g) HOLDS(slot->lock)
 {
     bool offsets = false;
-    *g = NULL;
+    *g = nullptr;
     enum error_code err = group_slot_check(gs, slot);
     if (err == ERR_NONE)
         err = group_slot_find(gs, slot, id, false, g);
-    if (err == ERR_NONE && *g == NULL)
+    if (err == ERR_NONE && *g == nullptr)
         err = group_has_offsets(gs, id, &offsets);
     if (err != ERR_NONE)
         return err;
-    if (*g == NULL)
+    if (*g == nullptr)
         return offsets ? ERR_NONE : ERR_GROUP_ID_NOT_FOUND;
     return group_is_empty(*g) ? ERR_NONE : ERR_NON_EMPTY_GROUP;
 }
@@ -132,7 +132,7 @@ void groups_delete(struct groups *gs, struct request *req, struct slice id, requ
     if (err == ERR_NONE) {
         struct deletion *d = arena_need(&req->arena, sizeof(*d));
         *d = (struct deletion){.slot = slot, .id = id, .done = done, .arg = arg};
-        if (g != NULL)
+        if (g != nullptr)
             group_forget(gs, slot, id, g);
         delete_submit(req, slot, id, d);
     }
@@ -148,11 +148,11 @@ static enum error_code check_delete_offsets(struct groups *gs, struct group_slot
     HOLDS(slot->lock)
 {
     enum error_code err = check_delete(gs, slot, id, g);
-    if (*g != NULL && !group_commits_offsets(*g))
+    if (*g != nullptr && !group_commits_offsets(*g))
         return ERR_GROUP_ID_NOT_FOUND;
     /* For a consumer group with members, the coordinator knows the subscribed topics. The offsets
      * of other topics may be deleted. */
-    if (err == ERR_NON_EMPTY_GROUP && ((*g)->consumer != NULL || (*g)->kind != NULL ||
+    if (err == ERR_NON_EMPTY_GROUP && ((*g)->consumer != nullptr || (*g)->kind != nullptr ||
                                        slice_equals_text((*g)->classic.protocol_type, "consumer")))
         return ERR_NONE;
     return err;
@@ -167,7 +167,7 @@ void groups_delete_offsets(struct groups *gs, struct request *req, struct delete
     mutex_lock(&slot->lock);
     enum error_code err = check_delete_offsets(gs, slot, c->group, &g);
     for (int32_t i = 0; err == ERR_NONE && i < c->partitions_count; i++) {
-        bool wanted = g != NULL && group_subscribes(g, c->partitions[i].topic);
+        bool wanted = g != nullptr && group_subscribes(g, c->partitions[i].topic);
         errors[i] = wanted ? ERR_GROUP_SUBSCRIBED_TO_TOPIC : ERR_NONE;
         if (!wanted)
             c->partitions[count++] = c->partitions[i];
@@ -177,11 +177,11 @@ void groups_delete_offsets(struct groups *gs, struct request *req, struct delete
     if (submit) {
         c->slot = slot->number;
         c->slot_epoch = slot->epoch;
-        request_submit(req, COMMAND(delete_offsets, c), DELETE_MS, done, NULL);
+        request_submit(req, COMMAND(delete_offsets, c), DELETE_MS, done, nullptr);
     }
     mutex_unlock(&slot->lock);
     if (!submit)
-        done(req, NULL, err, SLICE_NULL);
+        done(req, nullptr, err, SLICE_NULL);
 }
 
 /* --- Expiry --- */
@@ -208,29 +208,29 @@ static void expire_submit(struct groups *gs, struct group_slot *slot, struct del
                  SLICE_ARG(c->group), c->partitions_count,
                  by_commit ? "commit_retention" : "offsets_retention",
                  (long long)config_number(gs->parts.config, CONFIG_OFFSETS_RETENTION_MIN));
-        quorum_submit(gs->parts.quorum, &command, DELETE_MS, expired, NULL);
+        quorum_submit(gs->parts.quorum, &command, DELETE_MS, expired, nullptr);
     } else if (all) {
         LOG_INFO("an unused group expired", "group=" SLICE_FMT, SLICE_ARG(c->group));
     }
     buffer_clear(&command);
     encode_put_nothing(slot, c->group, &command);
     if (all)
-        quorum_submit(gs->parts.quorum, &command, DELETE_MS, expired, NULL);
+        quorum_submit(gs->parts.quorum, &command, DELETE_MS, expired, nullptr);
     buffer_deinit(&command);
 }
 
 static bool group_expired(const struct hosted_group *g, const struct group_offset_age *age,
                           int64_t now_ms, int64_t retention_ms)
 {
-    if (g != NULL && g->kind != NULL) {
+    if (g != nullptr && g->kind != nullptr) {
         int64_t since_ms = MAX(age->commit_time_ms, group_is_empty(g) ? g->since_ms : 0);
         return !group_subscribes(g, age->topic) &&
                (age->expire_time_ms >= 0 ? now_ms >= age->expire_time_ms
                                          : now_ms - since_ms >= retention_ms);
     }
-    if (g != NULL && g->consumer != NULL)
+    if (g != nullptr && g->consumer != nullptr)
         return group_consumer_offset_expired(g->consumer, g->since_ms, age, now_ms, retention_ms);
-    return group_offset_expired(g ? &g->classic : NULL, g ? g->since_ms : 0, age, now_ms,
+    return group_offset_expired(g ? &g->classic : nullptr, g ? g->since_ms : 0, age, now_ms,
                                 retention_ms);
 }
 
@@ -252,7 +252,7 @@ static bool may_have_unread(struct groups *gs, const struct image *img,
 {
     const struct image_topic *topic = image_find_topic(img, row->topic);
     const char *setting = config_name(CONFIG_OFFSETS_RETENTION_MIN);
-    if (row->expire_time_ms >= 0 || image_find_partition(topic, row->partition) == NULL ||
+    if (row->expire_time_ms >= 0 || image_find_partition(topic, row->partition) == nullptr ||
         !slice_is_null(config_set_text(gs->parts.config, setting)))
         return false;
     const struct log_bound *log = log_bounds_get(&gs->expiry->bounds, topic->id, row->partition);
@@ -284,7 +284,7 @@ static void expire_rows(struct groups *gs, struct group_slot *slot, struct slice
                 (struct command_partition){row->topic, row->partition};
             by_commit = by_commit && row->expire_time_ms >= 0;
         }
-        bool empty = g != NULL && group_is_idle(g) && pending_count == 0 &&
+        bool empty = g != nullptr && group_is_idle(g) && pending_count == 0 &&
                      now_ms - g->since_ms >= MIN(retention_ms, (int64_t)DELETE_MS);
         if (gs->expiry->asked)
             expire_submit(gs, slot, &c, empty && c.partitions_count == count, by_commit);
@@ -296,12 +296,12 @@ static void expire_rows(struct groups *gs, struct group_slot *slot, struct slice
 static void expire_group(struct groups *gs, struct slice id)
 {
     struct group_slot *slot = groups_slot(gs, id);
-    struct hosted_group *g = NULL;
+    struct hosted_group *g = nullptr;
     bool owned = false;
     mutex_lock(&slot->lock);
-    if (slot->ours && map_find(&slot->committing, id) == NULL &&
+    if (slot->ours && map_find(&slot->committing, id) == nullptr &&
         group_slot_peek(gs, slot, id, &g, &owned) == ERR_NONE &&
-        (g == NULL || group_commits_offsets(g))) /* a share group never expires */
+        (g == nullptr || group_commits_offsets(g))) /* a share group never expires */
         expire_rows(gs, slot, id, g);
     mutex_unlock(&slot->lock);
     if (owned)
@@ -313,7 +313,7 @@ static void expiry_end(struct groups *gs)
     log_bounds_deinit(&gs->expiry->bounds);
     arena_deinit(&gs->expiry->arena);
     free(gs->expiry);
-    gs->expiry = NULL;
+    gs->expiry = nullptr;
 }
 
 static void list_ids(void *arg)
@@ -347,9 +347,9 @@ static void expiry_step(struct groups *gs)
 int64_t groups_expire(struct groups *gs, int64_t now_ms)
 {
     int64_t interval_ms = config_number(gs->parts.config, CONFIG_OFFSETS_CHECK_MS);
-    if (gs->expiry == NULL && now_ms < gs->expiry_due_ms)
+    if (gs->expiry == nullptr && now_ms < gs->expiry_due_ms)
         return gs->expiry_due_ms;
-    if (gs->expiry == NULL) {
+    if (gs->expiry == nullptr) {
         struct age age = self_age(gs->parts.self);
         gs->expiry_due_ms = now_ms + interval_ms;
         if (!age.expires)
@@ -373,6 +373,6 @@ int64_t groups_expire(struct groups *gs, int64_t now_ms)
 
 void groups_expire_stop(struct groups *gs)
 {
-    if (gs->expiry != NULL)
+    if (gs->expiry != nullptr)
         expiry_end(gs);
 }

@@ -48,19 +48,19 @@ void group_note_given_up(struct groups *gs, struct slice id, struct given_up *gi
 static const struct given_up *lacks(const struct hosted_group *g, const struct image *img,
                                     struct slice member_id, const struct command_offset *row)
 {
-    if (g->kind != NULL)
+    if (g->kind != nullptr)
         return g->kind->lacks(g->state, member_id, row);
-    if (g->consumer != NULL)
+    if (g->consumer != nullptr)
         return group_consumer_lacks(g->consumer, member_id, image_find_topic(img, row->topic),
                                     row->partition);
-    return NULL; /* the coordinator does not know who has which partition of a classic group */
+    return nullptr; /* the coordinator does not know who has which partition of a classic group */
 }
 
 enum error_code group_drop_given_up(struct groups *gs, struct group_slot *slot, struct request *req,
                                     struct slice member_id, struct commit_offsets *c)
 {
     const struct hosted_group *g = map_find(&slot->groups, c->group);
-    if (g == NULL)
+    if (g == nullptr)
         return ERR_NONE;
     struct command_offset *kept = arena_need(&req->arena, (size_t)c->offsets_count * sizeof(*kept));
     struct newest n = {.gs = gs, .group = c->group, .pending_count = -1};
@@ -71,7 +71,7 @@ enum error_code group_drop_given_up(struct groups *gs, struct group_slot *slot, 
         const struct command_offset *row = &c->offsets[i];
         const struct given_up *given_up = lacks(g, req->image, member_id, row);
         int64_t done;
-        if (given_up == NULL) {
+        if (given_up == nullptr) {
             kept[count++] = *row;
         } else if (!given_up_find(given_up, row->topic, row->partition, &done) &&
                    !newest_read(&n, row->topic, row->partition, &done)) {

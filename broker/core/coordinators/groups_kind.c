@@ -35,15 +35,15 @@ struct hosted_group *group_new(struct groups *gs)
 
 static void consumer_free(struct hosted_group *g)
 {
-    if (g->consumer != NULL)
+    if (g->consumer != nullptr)
         group_consumer_deinit(g->consumer);
     free(g->consumer);
-    g->consumer = NULL;
+    g->consumer = nullptr;
 }
 
 void group_free(struct hosted_group *g)
 {
-    if (g == NULL)
+    if (g == nullptr)
         return;
     consumer_free(g);
     group_kind_free(g);
@@ -141,15 +141,15 @@ static int32_t shown_if_open(const struct image *img, struct slice principal, st
 
 static consumer_shown *shown_of(const struct config *config)
 {
-    if (config_text(config, CONFIG_AUTHORIZER) == NULL)
-        return NULL;
+    if (config_text(config, CONFIG_AUTHORIZER) == nullptr)
+        return nullptr;
     return config_number(config, CONFIG_OPEN_WITHOUT_ACL) != 0 ? shown_if_open : shown_by_acls;
 }
 
 struct consumer_event group_event(struct groups *gs)
 {
     struct image *img = quorum_image(gs->parts.quorum);
-    CHECK(img != NULL); /* there is an image, because the group's slot was found in one */
+    CHECK(img != nullptr); /* there is an image, because the group's slot was found in one */
     return (struct consumer_event){
         .img = img, .now_ms = clock_monotonic_ms(), .shown = shown_of(gs->parts.config)};
 }
@@ -157,7 +157,7 @@ struct consumer_event group_event(struct groups *gs)
 void group_event_end(struct consumer_event *event)
 {
     image_unref((struct image *)event->img);
-    event->img = NULL;
+    event->img = nullptr;
 }
 
 /* --- Changing the protocol --- */
@@ -206,7 +206,7 @@ void group_downgrade(struct groups *gs, struct slice id, struct hosted_group *g,
                      const struct consumer_event *event, struct group_effects *fx)
 {
     struct group_consumer *consumer = g->consumer;
-    if (consumer == NULL || !group_consumer_is_classic_only(consumer) ||
+    if (consumer == nullptr || !group_consumer_is_classic_only(consumer) ||
         !group_consumer_shares_generation(consumer) || !policy_allows(gs, "downgrade") ||
         consumer->members_count > config_number(gs->parts.config, CONFIG_GROUP_SIZE_MAX))
         return;
@@ -220,7 +220,7 @@ void group_downgrade(struct groups *gs, struct slice id, struct hosted_group *g,
 
 bool group_decode(struct groups *gs, struct slice id, struct slice blob, struct hosted_group *g)
 {
-    if (group_kind_of(blob) != NULL)
+    if (group_kind_of(blob) != nullptr)
         return group_kind_decode(gs, id, blob, g);
     if (!group_consumer_is_blob(blob))
         return group_classic_decode(&g->classic, blob, clock_monotonic_ms(), &g->since_ms) == 0;
@@ -270,11 +270,11 @@ void group_encode(struct groups *gs, struct hosted_group *g, struct put_group to
                   struct buffer *command)
 {
     struct buffer blob = {0};
-    if (g->consumer != NULL && parts_encode(gs, g, to, command))
+    if (g->consumer != nullptr && parts_encode(gs, g, to, command))
         return;
-    if (g->kind != NULL)
+    if (g->kind != nullptr)
         g->kind->encode(g->state, g->since_ms, &blob);
-    else if (g->consumer != NULL)
+    else if (g->consumer != nullptr)
         group_consumer_encode(g->consumer, g->since_ms, &blob);
     else
         group_classic_encode(&g->classic, g->since_ms, &blob);
@@ -287,41 +287,41 @@ void group_encode(struct groups *gs, struct hosted_group *g, struct put_group to
 
 bool group_is_idle(const struct hosted_group *g)
 {
-    if (g->kind != NULL)
+    if (g->kind != nullptr)
         return group_is_empty(g) && !g->unwritten && group_classic_is_idle(&g->classic);
     return g->consumer ? group_consumer_is_idle(g->consumer) : group_classic_is_idle(&g->classic);
 }
 
 bool group_is_empty(const struct hosted_group *g)
 {
-    if (g->kind != NULL)
+    if (g->kind != nullptr)
         return g->kind->members(g->state) == 0;
     return g->consumer ? g->consumer->members_count == 0 : g->classic.state == GROUP_EMPTY;
 }
 
 int32_t group_members_count(const struct hosted_group *g)
 {
-    if (g->kind != NULL)
+    if (g->kind != nullptr)
         return g->kind->members(g->state);
     return g->consumer ? g->consumer->members_count : g->classic.members_count;
 }
 
 bool group_commits_offsets(const struct hosted_group *g)
 {
-    return g->kind == NULL || g->kind->check_commit != NULL;
+    return g->kind == nullptr || g->kind->check_commit != nullptr;
 }
 
 bool group_subscribes(const struct hosted_group *g, struct slice topic)
 {
-    if (g->kind != NULL)
-        return g->kind->subscribes != NULL && g->kind->subscribes(g->state, topic);
+    if (g->kind != nullptr)
+        return g->kind->subscribes != nullptr && g->kind->subscribes(g->state, topic);
     return g->consumer ? group_consumer_subscribes(g->consumer, topic)
                        : group_classic_subscribes(&g->classic, topic);
 }
 
 int64_t group_deadline(const struct hosted_group *g)
 {
-    if (g->kind != NULL)
+    if (g->kind != nullptr)
         return g->kind->deadline(g->state);
     return g->consumer ? group_consumer_deadline(g->consumer) : group_classic_deadline(&g->classic);
 }
@@ -346,7 +346,7 @@ static void consumer_tick(struct groups *gs, struct slice id, struct hosted_grou
 void group_tick(struct groups *gs, struct slice id, struct hosted_group *g, int64_t now_ms,
                 struct group_effects *fx)
 {
-    if (g->consumer != NULL) {
+    if (g->consumer != nullptr) {
         consumer_tick(gs, id, g, now_ms, fx);
         return;
     }
@@ -361,9 +361,9 @@ void group_tick(struct groups *gs, struct slice id, struct hosted_group *g, int6
 
 void group_postpone(struct hosted_group *g, struct group_break b)
 {
-    if (g->kind != NULL)
+    if (g->kind != nullptr)
         g->kind->postpone(g->state, b);
-    else if (g->consumer != NULL)
+    else if (g->consumer != nullptr)
         group_consumer_postpone(g->consumer, b);
     else
         group_classic_postpone(&g->classic, b);
@@ -371,22 +371,22 @@ void group_postpone(struct hosted_group *g, struct group_break b)
 
 void group_each_session(struct hosted_group *g, group_session_found *found, void *arg)
 {
-    if (g->kind != NULL)
+    if (g->kind != nullptr)
         g->kind->each_session(g->state, found, arg);
-    else if (g->consumer != NULL)
+    else if (g->consumer != nullptr)
         LIST_FOR_EACH (m, &g->consumer->members, struct consumer_member, link)
             found(arg, m->id, &m->session_deadline_ms);
     else
         LIST_FOR_EACH (m, &g->classic.members, struct group_member, link)
-            if (m->is_new || (m->join_token == NULL && m->sync_token == NULL))
+            if (m->is_new || (m->join_token == nullptr && m->sync_token == nullptr))
                 found(arg, m->id, &m->deadline_ms);
 }
 
 void group_abandon(struct hosted_group *g, enum error_code err, struct group_effects *fx)
 {
-    if (g->kind != NULL)
+    if (g->kind != nullptr)
         group_kind_abandon(g, err, fx);
-    else if (g->consumer != NULL)
+    else if (g->consumer != nullptr)
         group_consumer_abandon(g->consumer, err, fx);
     else
         group_classic_abandon(&g->classic, err, fx);

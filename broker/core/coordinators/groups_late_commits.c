@@ -20,14 +20,15 @@
 /* Returns NULL if the group has no such member. */
 static int64_t *last_connection(struct hosted_group *g, struct slice member_id)
 {
-    if (g->kind != NULL)
-        return g->kind->connected_us != NULL ? g->kind->connected_us(g->state, member_id) : NULL;
-    if (g->consumer != NULL) {
+    if (g->kind != nullptr)
+        return g->kind->connected_us != nullptr ? g->kind->connected_us(g->state, member_id)
+                                                : nullptr;
+    if (g->consumer != nullptr) {
         struct consumer_member *m = group_consumer_find(g->consumer, member_id);
-        return m != NULL ? &m->connected_us : NULL;
+        return m != nullptr ? &m->connected_us : nullptr;
     }
     struct group_member *m = group_member_find(&g->classic, member_id);
-    return m != NULL ? &m->connected_us : NULL;
+    return m != nullptr ? &m->connected_us : nullptr;
 }
 
 /* An offset that cannot be read counts as a higher one. */
@@ -51,10 +52,10 @@ bool group_commit_is_late(struct groups *gs, struct group_slot *slot, struct sli
                           int64_t connected_us, const struct commit_offsets *c)
 {
     struct hosted_group *g = map_find(&slot->groups, c->group);
-    int64_t *last_us = g != NULL ? last_connection(g, member_id) : NULL;
-    if (last_us == NULL)
+    int64_t *last_us = g != nullptr ? last_connection(g, member_id) : nullptr;
+    if (last_us == nullptr)
         return false;
-    if (connected_us < *last_us && map_find(&slot->committing, c->group) != NULL)
+    if (connected_us < *last_us && map_find(&slot->committing, c->group) != nullptr)
         return true;
     if (connected_us < MAX(*last_us, g->read_us) && lowers_an_offset(gs, c))
         return true;

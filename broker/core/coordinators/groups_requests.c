@@ -31,13 +31,13 @@ void group_wait_park(struct group_wait *wait)
 static enum error_code enter(struct groups *gs, struct group_slot *slot, struct slice id, bool make,
                              struct hosted_group **g) HOLDS(slot->lock)
 {
-    *g = NULL;
+    *g = nullptr;
     if (id.size == 0)
         return ERR_INVALID_GROUP_ID;
     enum error_code err = group_slot_check(gs, slot);
     if (err == ERR_NONE)
         err = group_slot_find(gs, slot, id, make, g);
-    if (err == ERR_NONE && (*g == NULL || ((*g)->kind != NULL && !make)))
+    if (err == ERR_NONE && (*g == nullptr || ((*g)->kind != nullptr && !make)))
         err = ERR_UNKNOWN_MEMBER_ID;
     return err;
 }
@@ -50,9 +50,9 @@ static enum error_code enter_join(struct groups *gs, struct group_slot *slot, st
     enum error_code err = enter(gs, slot, id, make, g);
     if (err != ERR_NONE)
         return err;
-    if ((*g)->kind != NULL && (!group_is_empty(*g) || !group_commits_offsets(*g)))
+    if ((*g)->kind != nullptr && (!group_is_empty(*g) || !group_commits_offsets(*g)))
         return ERR_INCONSISTENT_GROUP_PROTOCOL;
-    if (((*g)->consumer == NULL && (*g)->kind == NULL) || !group_is_empty(*g))
+    if (((*g)->consumer == nullptr && (*g)->kind == nullptr) || !group_is_empty(*g))
         return ERR_NONE;
     if (!make)
         return ERR_UNKNOWN_MEMBER_ID;
@@ -88,7 +88,7 @@ void groups_join(struct groups *gs, struct request *req, struct slice id, struct
         struct group_wait *wait = group_wait_new(req, done);
         group_wait_park(wait);
         in->token = wait;
-        if (g->consumer != NULL)
+        if (g->consumer != nullptr)
             groups_consumer_join(gs, id, g, in, &o->fx);
         else
             group_classic_join(&g->classic, in, clock_monotonic_ms(), &o->fx);
@@ -121,7 +121,7 @@ void groups_sync(struct groups *gs, struct request *req, struct slice id, struct
         struct group_wait *wait = group_wait_new(req, done);
         group_wait_park(wait);
         in->token = wait;
-        if (g->consumer != NULL)
+        if (g->consumer != nullptr)
             groups_consumer_sync(gs, id, g, in, &o->fx);
         else
             group_classic_sync(&g->classic, in, clock_monotonic_ms(), &o->fx);
@@ -146,7 +146,7 @@ enum error_code groups_heartbeat(struct groups *gs, struct slice id, struct slic
     struct hosted_group *g;
     mutex_lock(&slot->lock);
     enum error_code err = enter(gs, slot, id, false, &g);
-    if (err == ERR_NONE && g->consumer != NULL)
+    if (err == ERR_NONE && g->consumer != nullptr)
         err = groups_consumer_beat(gs, g, member_id, instance_id, generation);
     else if (err == ERR_NONE)
         err = group_classic_heartbeat(&g->classic, member_id, instance_id, generation,
@@ -177,7 +177,7 @@ enum error_code groups_leave(struct groups *gs, struct slice id, struct group_le
     enum error_code err = enter(gs, slot, id, false, &g);
     if (err == ERR_NONE) {
         struct group_outcome *o = group_outcome_new();
-        if (g->consumer != NULL)
+        if (g->consumer != nullptr)
             groups_consumer_leave(gs, id, g, members, count, &o->fx);
         else
             leave_classic(&g->classic, members, count, &o->fx);
@@ -203,9 +203,9 @@ enum error_code groups_check_fetch(struct groups *gs, struct slice id, struct sl
     enum error_code err = group_slot_check(gs, slot);
     if (err == ERR_NONE && (epoch >= 0 || !slice_is_null(member_id))) {
         err = group_slot_find(gs, slot, id, false, &g);
-        if (err == ERR_NONE && g != NULL && g->consumer != NULL)
+        if (err == ERR_NONE && g != nullptr && g->consumer != nullptr)
             err = group_consumer_check_fetch(g->consumer, member_id, epoch);
-        else if (err == ERR_NONE && g != NULL && g->kind != NULL && group_commits_offsets(g))
+        else if (err == ERR_NONE && g != nullptr && g->kind != nullptr && group_commits_offsets(g))
             err = g->kind->check_fetch(g->state, member_id, epoch);
     }
     mutex_unlock(&slot->lock);
@@ -229,7 +229,7 @@ static enum error_code check_consumer_commit(const struct groups *gs, const stru
     struct image *img = quorum_image(gs->parts.quorum);
     struct partition_set partitions = {0};
     FOR_EACH (row, c->offsets, c->offsets_count) {
-        const struct image_topic *topic = img ? image_find_topic(img, row->topic) : NULL;
+        const struct image_topic *topic = img ? image_find_topic(img, row->topic) : nullptr;
         partition_set_push(&partitions, topic ? topic->id : UUID_ZERO, row->partition, 0);
     }
     struct consumer_commit in = {.member_id = who->member_id,
@@ -267,11 +267,11 @@ static enum error_code check_commit(struct groups *gs, struct group_slot *slot,
         err = group_slot_find(gs, slot, id, false, &g);
     if (err != ERR_NONE)
         return err;
-    if (g != NULL && g->kind != NULL)
+    if (g != nullptr && g->kind != nullptr)
         return check_kind_commit(gs, g, who, c);
-    if (g != NULL && g->consumer != NULL)
+    if (g != nullptr && g->consumer != nullptr)
         return check_consumer_commit(gs, g, who, c);
-    if (g != NULL)
+    if (g != nullptr)
         return group_classic_check_commit(&g->classic, who->member_id, who->instance_id,
                                           who->generation, clock_monotonic_ms());
     if (who->generation < 0)
@@ -304,7 +304,7 @@ static void commit_done(struct request *req, void *arg, enum error_code err, str
     mutex_lock(&wait->slot->lock);
     committing_add(wait->slot, wait->id, -1);
     mutex_unlock(&wait->slot->lock);
-    wait->done(req, NULL, err, value);
+    wait->done(req, nullptr, err, value);
 }
 
 /* Counts a commit that is under way. commit_done() counts it off and then calls `done`. */
@@ -341,7 +341,7 @@ void groups_commit(struct groups *gs, struct request *req, const struct group_co
     }
     mutex_unlock(&slot->lock);
     if (!submit)
-        done(req, NULL, err, SLICE_NULL);
+        done(req, nullptr, err, SLICE_NULL);
 }
 
 /* As in Kafka, a transaction may commit offsets without naming a member, and also during a
@@ -351,11 +351,11 @@ static enum error_code check_txn_commit(struct groups *gs, struct group_slot *sl
                                         const struct group_committer *who) HOLDS(slot->lock)
 {
     if (who->generation < 0 && who->member_id.size == 0 && slice_is_null(who->instance_id)) {
-        struct hosted_group *g = NULL;
+        struct hosted_group *g = nullptr;
         enum error_code err = group_slot_check(gs, slot);
         if (err == ERR_NONE)
             err = group_slot_find(gs, slot, c->group, false, &g);
-        return g != NULL && !group_commits_offsets(g) ? ERR_GROUP_ID_NOT_FOUND : err;
+        return g != nullptr && !group_commits_offsets(g) ? ERR_GROUP_ID_NOT_FOUND : err;
     }
     enum error_code err = check_commit(gs, slot, c, who);
     if (err == ERR_STALE_MEMBER_EPOCH)
@@ -382,7 +382,7 @@ void groups_commit_txn(struct groups *gs, struct request *req, const struct grou
     }
     mutex_unlock(&slot->lock);
     if (!submit)
-        done(req, NULL, err, SLICE_NULL);
+        done(req, nullptr, err, SLICE_NULL);
 }
 
 /* --- Describe, list --- */
@@ -418,12 +418,12 @@ static void view_fill(const struct hosted_group *group, struct arena *arena, boo
 {
     const struct group_classic *g = &group->classic;
     view->size = group_members_count(group);
-    if (group->consumer != NULL) {
+    if (group->consumer != nullptr) {
         view_fill_consumer(group->consumer, view);
         return;
     }
     view->exists = true;
-    if (group->kind != NULL) {
+    if (group->kind != nullptr) {
         view->type = group->kind->type;
         view->protocol_type = slice_from_text(view->type);
         view->state = group->kind->state_name(group->state);
@@ -451,7 +451,7 @@ static struct group_view view_of(struct slice id)
  * Such a group is not shown. */
 static bool is_unborn(const struct hosted_group *g)
 {
-    return g->consumer == NULL && g->kind == NULL && g->classic.state == GROUP_EMPTY &&
+    return g->consumer == nullptr && g->kind == nullptr && g->classic.state == GROUP_EMPTY &&
            g->classic.generation == 0;
 }
 
@@ -459,13 +459,13 @@ struct group_view groups_describe(struct groups *gs, struct slice id, struct are
 {
     struct group_slot *slot = groups_slot(gs, id);
     struct group_view view = view_of(id);
-    struct hosted_group *g = NULL;
+    struct hosted_group *g = nullptr;
     bool owned = false, offsets = false;
     mutex_lock(&slot->lock);
     view.err = group_slot_check(gs, slot);
     if (view.err == ERR_NONE)
         view.err = group_slot_peek(gs, slot, id, &g, &owned);
-    bool born = g != NULL && !is_unborn(g);
+    bool born = g != nullptr && !is_unborn(g);
     if (view.err == ERR_NONE && !born)
         view.err = group_has_offsets(gs, id, &offsets);
     if (born)
@@ -496,16 +496,16 @@ static void list_one(void *arg, struct slice id, struct slice blob)
     view.state = group_state_name(GROUP_EMPTY);
     mutex_lock(&slot->lock);
     bool mine = slot->ours;
-    struct hosted_group *known = mine ? map_find(&slot->groups, id) : NULL, *stored = NULL;
-    if (mine && known == NULL && !slice_is_null(blob)) {
+    struct hosted_group *known = mine ? map_find(&slot->groups, id) : nullptr, *stored = nullptr;
+    if (mine && known == nullptr && !slice_is_null(blob)) {
         stored = group_new(gs);
         (void)!group_decode(gs, id, blob, stored);
     }
-    const struct hosted_group *g = known != NULL ? known : stored;
-    if (g != NULL && !g->gone)
+    const struct hosted_group *g = known != nullptr ? known : stored;
+    if (g != nullptr && !g->gone)
         view_fill(g, views->arena, false, &view);
     mutex_unlock(&slot->lock);
-    if (stored != NULL)
+    if (stored != nullptr)
         group_free(stored);
     if (!mine)
         return;
@@ -523,7 +523,7 @@ static void list_unwritten(struct groups *gs, struct arena *arena, size_t stored
         mutex_lock(&slot->lock);
         MAP_FOR_EACH (entry, &slot->groups) {
             const struct hosted_group *g = entry->value;
-            if (g->gone || map_find(&known, entry->key) != NULL)
+            if (g->gone || map_find(&known, entry->key) != nullptr)
                 continue;
             struct group_view view = view_of(arena_copy(arena, entry->key));
             view_fill(g, arena, false, &view);
@@ -538,7 +538,7 @@ enum error_code groups_list(struct groups *gs, struct arena *arena, struct group
                             int *count)
 {
     struct group_views views = {.gs = gs, .arena = arena};
-    *out = NULL;
+    *out = nullptr;
     *count = 0;
     if (!self_has_lease(gs->parts.self))
         return ERR_COORDINATOR_NOT_AVAILABLE;

@@ -53,7 +53,7 @@ static void resume(void *arg, struct slice member_id, int64_t *time_ms)
 {
     struct visit *v = arg;
     struct suspended *s = map_remove(v->sessions, key_of(v, member_id));
-    if (s != NULL && v->now_ms < s->until_ms)
+    if (s != nullptr && v->now_ms < s->until_ms)
         *time_ms = MIN(*time_ms, v->now_ms + s->left_ms);
     free(s);
 }

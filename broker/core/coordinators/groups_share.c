@@ -136,7 +136,7 @@ static void put_encode(const struct kind_event *e, struct put_shares *c, struct 
     FOR_EACH (s, c->shares, c->shares_count) {
         const struct image_topic *topic = image_find_topic_by_id(e->img, s->topic_id);
         s->state_partition =
-            topic != NULL ? state_partition_choose(e->img, topic, s->partition) : 0;
+            topic != nullptr ? state_partition_choose(e->img, topic, s->partition) : 0;
     }
     command_encode_put_shares(command, c);
 }
@@ -159,7 +159,7 @@ static void shares_create(const struct kind_event *e, const struct partition_set
         c.shares[c.shares_count++] = (struct command_share){
             .topic_id = p->topic, .partition = p->index, .start_offset = p->epoch};
     put_encode(e, &c, &command);
-    quorum_submit(e->gs->parts.quorum, &command, SUBMIT_MS, created, NULL);
+    quorum_submit(e->gs->parts.quorum, &command, SUBMIT_MS, created, nullptr);
 }
 
 static void heartbeat_run(void *state, const struct kind_event *e, void *arg)
@@ -273,7 +273,7 @@ static void change_run(void *state, const struct kind_event *e, void *arg)
     if (share_members(state) > 0) {
         reply.err = ERR_NON_EMPTY_GROUP;
         reply.beat.message = SLICE("The group has members. Stop them first.");
-    } else if (ch->c.reset != NULL) {
+    } else if (ch->c.reset != nullptr) {
         put_encode(e, ch->c.reset, &command);
         copy_end(state, e->img);
         e->fx->changed = true; /* the group may be new */
@@ -306,8 +306,8 @@ void groups_share_change(struct groups *gs, struct request *req, const struct sh
     request_run(gs, req,
                 &(struct kind_request){.kind = &SHARE_KIND,
                                        .id = c->group,
-                                       .make = c->reset != NULL,
-                                       .grows = c->reset != NULL,
+                                       .make = c->reset != nullptr,
+                                       .grows = c->reset != nullptr,
                                        .run = change_run,
                                        .arg = ch,
                                        .done = change_replied});

@@ -133,7 +133,7 @@ static bool subscribes(const void *state, struct slice topic)
 static int64_t *connected_us(void *state, struct slice member_id)
 {
     struct streams_member *m = map_find(&((struct streams_group *)state)->members, member_id);
-    return m != NULL ? &m->connected_us : NULL;
+    return m != nullptr ? &m->connected_us : nullptr;
 }
 
 _Static_assert(BLOB_STREAMS == STREAMS_BLOB_VERSION, "the kind is found by its blob's first byte");
@@ -168,7 +168,7 @@ static void heartbeat(void *state, const struct kind_event *e, void *arg)
     streams_group_heartbeat(state, beat, &event, e->fx);
     struct streams_member *m =
         map_find(&((struct streams_group *)state)->members, beat->in->member_id);
-    if (m != NULL)
+    if (m != nullptr)
         group_note_given_up(e->gs, e->id, &m->given_up);
     vec_push(&e->fx->replies,
              ((struct group_reply){.kind = GROUP_REPLY_HEARTBEAT, .token = e->token}));

@@ -34,7 +34,7 @@ const struct log_bound *log_bounds_get(struct log_bounds *b, struct uuid topic_i
         int32_t partition;
     } key = {topic_id, partition};
     struct log_bound *bound = map_find(&b->all, MAP_KEY(key));
-    if (bound == NULL) {
+    if (bound == nullptr) {
         bound = mem_alloc(sizeof(*bound));
         *bound = (struct log_bound){topic_id, partition, -1, -1};
         map_put(&b->all, MAP_KEY(key), bound);
@@ -89,7 +89,7 @@ void log_bounds_ask(struct log_bounds *b, const struct services *parts)
         struct log_bound *bound = entry->value;
         const struct image_topic *topic = image_find_topic_by_id(img, bound->topic_id);
         const struct image_partition *p = image_find_partition(topic, bound->partition);
-        if (p != NULL && p->leader >= 0)
+        if (p != nullptr && p->leader >= 0)
             vec_push(&list, ((struct wanted){p->leader, topic, bound}));
     }
     vec_sort(&list, by_leader);
@@ -100,7 +100,7 @@ void log_bounds_ask(struct log_bounds *b, const struct services *parts)
             count++;
         struct client *client =
             peers_client(parts->peers, parts->thread, image_find_broker(img, first->leader));
-        if (client == NULL)
+        if (client == nullptr)
             continue;
         ask(b, client, first, count, EARLIEST);
         ask(b, client, first, count, LATEST);

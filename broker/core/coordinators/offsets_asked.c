@@ -26,13 +26,13 @@ enum error_code offsets_asked_topic(struct request *req, const struct offsets_as
     if (all->rules.refusal != ERR_NONE)
         return all->rules.refusal;
     if (all->rules.by_id) {
-        *topic = img != NULL ? image_find_topic_by_id(img, id) : NULL;
-        return *topic != NULL ? access_check(req, ACL_TOPIC, (*topic)->name, ACL_READ)
-                              : ERR_UNKNOWN_TOPIC_ID;
+        *topic = img != nullptr ? image_find_topic_by_id(img, id) : nullptr;
+        return *topic != nullptr ? access_check(req, ACL_TOPIC, (*topic)->name, ACL_READ)
+                                 : ERR_UNKNOWN_TOPIC_ID;
     }
-    *topic = img != NULL ? image_find_topic(img, name) : NULL;
+    *topic = img != nullptr ? image_find_topic(img, name) : nullptr;
     enum error_code err = access_check(req, ACL_TOPIC, name, ACL_READ);
-    return err == ERR_NONE && *topic == NULL ? ERR_UNKNOWN_TOPIC_OR_PARTITION : err;
+    return err == ERR_NONE && *topic == nullptr ? ERR_UNKNOWN_TOPIC_OR_PARTITION : err;
 }
 
 /* Counts characters as Java does: one outside the Basic Multilingual Plane counts as two. */
@@ -47,7 +47,7 @@ static int64_t characters(struct slice text)
 static enum error_code check(const struct offsets_asked *all, const struct image_topic *topic,
                              const struct command_offset *o)
 {
-    if (image_find_partition(topic, o->partition) == NULL)
+    if (image_find_partition(topic, o->partition) == nullptr)
         return ERR_UNKNOWN_TOPIC_OR_PARTITION;
     if (characters(o->metadata) > all->rules.metadata_max)
         return ERR_OFFSET_METADATA_TOO_LARGE;
@@ -85,7 +85,7 @@ void offsets_asked_answer(const struct request *req, const struct offsets_asked 
     struct image *img = quorum_image(req->parts->quorum);
     for (int32_t i = 0; i < all->count; i++) {
         bool is_gone = err == ERR_NONE && img != all->image &&
-                       image_find_topic(img, all->right[i].topic) == NULL;
+                       image_find_topic(img, all->right[i].topic) == nullptr;
         *all->results[i] = (int16_t)(is_gone ? unknown : err);
     }
     image_unref(img);

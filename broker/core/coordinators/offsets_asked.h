@@ -61,7 +61,7 @@ void offsets_asked_answer(const struct request *req, const struct offsets_asked 
         for (int i = 0; i < in->topics_count; i++) {                                               \
             const struct api##_topic *t = &in->topics[i];                                          \
             struct api##_topic_result *o = &out->topics[i];                                        \
-            const struct image_topic *topic = NULL;                                                \
+            const struct image_topic *topic = nullptr;                                             \
             enum error_code err = offsets_asked_topic(req, all, t->name, t->topic_id, &topic);     \
             o->name = t->name;                                                                     \
             o->topic_id = t->topic_id;                                                             \

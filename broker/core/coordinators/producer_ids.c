@@ -30,7 +30,7 @@ struct producer_ids *producer_ids_new(int32_t node_id)
 
 void producer_ids_free(struct producer_ids *ids)
 {
-    if (ids == NULL)
+    if (ids == nullptr)
         return;
     mutex_deinit(&ids->lock);
     free(ids);
@@ -56,7 +56,7 @@ void producer_ids_next(struct producer_ids *ids, struct request *req, int64_t ti
                        producer_id_done *done)
 {
     int mirrors = 0;
-    if (req->image != NULL)
+    if (req->image != nullptr)
         (void)image_mirrors(req->image, &mirrors);
     mutex_lock(&ids->lock);
     if (mirrors != ids->mirrors) /* the cluster may have moved to another range of ids */

@@ -42,13 +42,13 @@ static struct peer *peer_find(const struct takeover *t, int32_t node_id)
     FOR_EACH (p, t->peers.items, t->peers.count)
         if (p->node_id == node_id)
             return p;
-    return NULL;
+    return nullptr;
 }
 
 static struct peer *peer_get(struct takeover *t, int32_t node_id)
 {
     struct peer *p = peer_find(t, node_id);
-    if (p != NULL)
+    if (p != nullptr)
         return p;
     vec_push(&t->peers, ((struct peer){.node_id = node_id, .heard = -1, .lease_end_ms = NEVER}));
     return &t->peers.items[t->peers.count - 1];
@@ -57,7 +57,7 @@ static struct peer *peer_get(struct takeover *t, int32_t node_id)
 static void again_after(struct takeover *t, int64_t delay_ms)
 {
     struct timeval after = {.tv_usec = delay_ms * 1000};
-    if (t->timer != NULL && !evtimer_pending(t->timer, NULL))
+    if (t->timer != nullptr && !evtimer_pending(t->timer, nullptr))
         event_add(t->timer, &after);
 }
 
@@ -71,12 +71,12 @@ static void answered(void *arg, int err, const void *response)
     p->asking = false;
     if (err == 0)
         p->heard = MAX(p->heard, a->index);
-    else if (!p->failed && t->timer != NULL)
+    else if (!p->failed && t->timer != nullptr)
         LOG_INFO("a broker has not heard yet which groups are coordinated here, asking again",
                  "broker=%d error=\"%s\"", a->node_id, strerror(-err));
     p->failed = err != 0;
     free(a);
-    if (t->timer == NULL)
+    if (t->timer == nullptr)
         return;
     /* Ask again later, not here: the client that called this function may have to be replaced. */
     if (p->heard < t->wanted)
@@ -91,7 +91,7 @@ static void peer_ask(struct takeover *t, struct peer *p, const struct image_brok
     if (p->asking || p->heard >= t->wanted)
         return;
     struct client *client = peers_client(t->parts.peers, t->parts.thread, b);
-    if (client == NULL) {
+    if (client == nullptr) {
         again_after(t, RETRY_MS);
         return;
     }
@@ -132,7 +132,7 @@ static void ask_all(struct takeover *t)
 {
     thread_assert(&NET);
     struct image *img = quorum_image(t->parts.quorum);
-    for (int i = 0; img != NULL && i < img->brokers_count; i++) {
+    for (int i = 0; img != nullptr && i < img->brokers_count; i++) {
         const struct image_broker *b = img->brokers[i];
         if (may_speak(t, b))
             peer_ask(t, peer_get(t, b->node_id), b);
@@ -168,7 +168,7 @@ int64_t takeover_heard(const struct takeover *t, const struct image *img)
         if (!may_speak(t, b))
             continue;
         const struct peer *p = peer_find(t, b->node_id);
-        heard = MIN(heard, p != NULL ? p->heard : -1);
+        heard = MIN(heard, p != nullptr ? p->heard : -1);
     }
     return heard;
 }
@@ -178,19 +178,19 @@ struct takeover *takeover_new(const struct services *parts, void (*heard)(void *
     struct takeover *t = mem_zalloc(sizeof(*t));
     *t = (struct takeover){.parts = *parts, .heard = heard, .arg = arg, .wanted = -1};
     t->timer = evtimer_new(parts->thread->base, on_timer, t);
-    CHECK(t->timer != NULL);
+    CHECK(t->timer != nullptr);
     return t;
 }
 
 void takeover_stop(struct takeover *t)
 {
     event_free(t->timer);
-    t->timer = NULL;
+    t->timer = nullptr;
 }
 
 void takeover_free(struct takeover *t)
 {
-    if (t == NULL)
+    if (t == nullptr)
         return;
     vec_deinit(&t->peers);
     free(t);

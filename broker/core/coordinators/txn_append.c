@@ -102,7 +102,7 @@ static struct txn_append *first_of(const struct txn_appends *ts, const struct re
             a->header.producer_id == h->producer_id &&
             a->header.producer_epoch == h->producer_epoch)
             return a;
-    return NULL;
+    return nullptr;
 }
 
 struct opening {
@@ -132,7 +132,7 @@ bool txn_append_must_wait(const struct txn_appends *ts, struct replica *r, struc
     if (!batch_is_transactional(h))
         return false;
     guard->counts_from_zero = ts->req->header.api_version >= VERSION_ADDS;
-    if (first_of(ts, r, h) != NULL)
+    if (first_of(ts, r, h) != nullptr)
         return true;
     struct opening opening = {.guard = guard};
     return replica_ask(r, opening_check, &opening) == ERR_NONE && opening.opens;
@@ -163,13 +163,13 @@ enum error_code txn_appends_keep(struct txn_appends *ts, struct replica *r, stru
     batch = in_frame ? batch : arena_copy(&req->arena, batch);
     struct txn_append *first = first_of(ts, r, guard->header);
     r = replicas_find(ts->all->replicas, r->topic_id, r->index);
-    if (r == NULL)
+    if (r == nullptr)
         return ERR_UNKNOWN_TOPIC_OR_PARTITION; /* the replica was removed a moment ago */
     struct txn_append *a = mem_zalloc(sizeof(*a));
     *a = (struct txn_append){
         .req = req, .r = r, .batch = batch, .header = *guard->header, .guard = *guard, .out = out};
     list_init(&a->behind);
-    if (first != NULL) {
+    if (first != nullptr) {
         list_push_back(&first->behind, &a->link);
         ts->open++;
         request_hold(req);
@@ -233,7 +233,7 @@ static void settle_with_followers(struct txn_append *first)
         a->guard = guard;
         a->err = err;
         settle(a);
-        request_resume(req, one_over, NULL);
+        request_resume(req, one_over, nullptr);
     }
 }
 
@@ -242,7 +242,7 @@ static void settle_with_followers(struct txn_append *first)
  * transactions. `img` is at least as new as the command that has added the partition. */
 static bool is_copy(const struct image *img, const struct replica *r)
 {
-    return img != NULL && !MUTANT(MUTANT_OPENS_IN_A_COPY) &&
+    return img != nullptr && !MUTANT(MUTANT_OPENS_IN_A_COPY) &&
            topic_kind_of(image_find_topic_by_id(img, r->topic_id)) == TOPIC_MIRRORED;
 }
 
@@ -268,7 +268,7 @@ static void answered(struct request *req, void *arg, enum error_code err, struct
     }
     image_unref(img);
     vec_deinit(&ts->firsts);
-    one_over(req, NULL);
+    one_over(req, nullptr);
 }
 
 /* Fills the command's partitions. A request may have one producer only, so other producers' batches

@@ -39,7 +39,7 @@ void txn_late_free(struct txn_late *late)
 static void make_room(struct map *producers, int64_t now_us)
 {
     struct map_entry *entry;
-    while ((entry = map_next(producers, NULL)) != NULL) {
+    while ((entry = map_next(producers, nullptr)) != nullptr) {
         const struct newest *n = entry->value;
         if (producers->count < PRODUCERS_MAX && now_us - n->seen_us < FORGET_US)
             return;
@@ -55,7 +55,7 @@ bool txn_late_note(struct txn_late *late, const struct txn_arrival *a, int64_t n
                      a->epoch};
     mutex_lock(&late->lock);
     struct newest *n = map_remove(&late->producers, MAP_KEY(key));
-    if (n == NULL) {
+    if (n == nullptr) {
         make_room(&late->producers, now_us);
         n = mem_zalloc(sizeof(*n));
         n->slot_epoch = a->slot_epoch;

@@ -122,14 +122,14 @@ void txn_markers_stop(struct txn_markers *ms)
         waits_over(entry->value);
     for (size_t i = 0; i < ms->leaders.count; i++) {
         struct client *client = ms->leaders.items[i]->client;
-        ms->leaders.items[i]->client = NULL;
+        ms->leaders.items[i]->client = nullptr;
         client_free(client);
     }
 }
 
 void txn_markers_free(struct txn_markers *ms)
 {
-    if (ms == NULL)
+    if (ms == nullptr)
         return;
     MAP_FOR_EACH (entry, &ms->endings)
         ending_free(entry->value);
@@ -151,11 +151,11 @@ static void completed_run(void *arg)
     struct ending *e = map_find(&c->ms->endings, c->id);
     bool over = c->err == ERR_NONE || c->err == ERR_INVALID_TXN_STATE ||
                 c->err == ERR_INVALID_PRODUCER_ID_MAPPING;
-    if (e != NULL && over) {
+    if (e != nullptr && over) {
         map_remove(&c->ms->endings, c->id);
         waits_over(e);
         ending_free(e);
-    } else if (e != NULL) {
+    } else if (e != nullptr) {
         e->completing = false;
         e->complete_retry_ms = clock_monotonic_ms() + RETRY_MS;
     }
@@ -213,12 +213,12 @@ static void complete_again(struct txn_markers *ms, const struct image *img, stru
 {
     struct arena arena;
     struct slice value;
-    struct txn *t = NULL;
+    struct txn *t = nullptr;
     arena_init(&arena, 0);
     int rc = quorum_read_txn(ms->parts.quorum, e->txn->id, &arena, &value);
     if (rc == 0 && !slice_is_null(value))
         rc = txn_decode(e->txn->id, value, &t);
-    bool same = t != NULL && t->state == e->txn->state && t->start_ms == e->txn->start_ms &&
+    bool same = t != nullptr && t->state == e->txn->state && t->start_ms == e->txn->start_ms &&
                 t->updated_ms == e->txn->updated_ms;
     txn_free(t);
     arena_deinit(&arena);
@@ -259,7 +259,7 @@ struct answer_cursor {
 
 static enum error_code cursor_next(struct answer_cursor *at)
 {
-    while (at->r != NULL && at->marker < at->r->markers_count) {
+    while (at->r != nullptr && at->marker < at->r->markers_count) {
         const struct write_txn_markers_marker_result *m = &at->r->markers[at->marker];
         if (at->topic >= m->topics_count) {
             at->marker++;
@@ -293,7 +293,7 @@ static void answered(void *arg, int err, const void *response)
     thread_assert(&NET);
     struct call *call = arg;
     struct txn_markers *ms = call->leader->ms;
-    struct answer_cursor at = {.r = err == 0 ? response : NULL};
+    struct answer_cursor at = {.r = err == 0 ? response : nullptr};
     int64_t now_ms = clock_monotonic_ms();
     call->leader->calls_out--;
     if (err != 0 && err != -ECONNREFUSED) /* a refused connection means that it was never sent */
@@ -375,7 +375,7 @@ static bool is_stranger_at_home(const struct config *c)
     int protocol = config_inter_broker(c)->security_protocol;
     return protocol == SECURITY_SASL_PLAINTEXT ||
            (c->controller.security_protocol != SECURITY_SSL &&
-            (protocol == SECURITY_SASL_SSL || config_text(c, CONFIG_AUTHORIZER) != NULL));
+            (protocol == SECURITY_SASL_SSL || config_text(c, CONFIG_AUTHORIZER) != nullptr));
 }
 
 static bool leader_connect(struct leader *l, const struct image_broker *b)
@@ -412,7 +412,7 @@ static void send_queue(struct leader *l, const struct image *img)
 static void send_all(struct txn_markers *ms)
 {
     struct image *img = quorum_image(ms->parts.quorum);
-    for (size_t i = 0; img != NULL && i < ms->leaders.count; i++) {
+    for (size_t i = 0; img != nullptr && i < ms->leaders.count; i++) {
         struct leader *l = ms->leaders.items[i];
         if (l->queue.count > 0 && l->calls_out < CALLS_OUT_MAX)
             send_queue(l, img);
@@ -426,7 +426,8 @@ static void marker_pump(struct txn_markers *ms, struct ending *e, size_t i, cons
     struct marker *m = &e->markers.items[i];
     const struct image_topic *topic = image_find_topic_by_id(img, m->at.topic_id);
     const struct image_partition *p = image_find_partition(topic, m->at.partition);
-    if (p == NULL || topic_allows(topic_kind_of(topic), TOPIC_WRITE_MARKER, NULL) != ERR_NONE) {
+    if (p == nullptr ||
+        topic_allows(topic_kind_of(topic), TOPIC_WRITE_MARKER, nullptr) != ERR_NONE) {
         m->state = MARKER_WRITTEN;
         e->open--;
         return;
@@ -463,7 +464,7 @@ static void pump(struct txn_markers *ms, struct ending *e, int64_t now_ms)
 
 bool txn_markers_has(const struct txn_markers *ms, struct slice id)
 {
-    return map_find(&ms->endings, id) != NULL;
+    return map_find(&ms->endings, id) != nullptr;
 }
 
 bool txn_markers_add(struct txn_markers *ms, struct slice id, struct slice value,
@@ -497,7 +498,7 @@ void txn_markers_await(struct txn_markers *ms, struct slice id, const struct txn
 {
     struct ending *e = map_find(&ms->endings, id);
     struct wait *w = mem_zalloc(sizeof(*w));
-    CHECK(e != NULL);
+    CHECK(e != nullptr);
     w->of = *wait;
     list_push_back(&e->waits, &w->link);
     if (e->completing)
@@ -531,7 +532,7 @@ static void leave_former_leaders(struct txn_markers *ms)
             marker_answered(*ref, ERR_NOT_LEADER_OR_FOLLOWER, clock_monotonic_ms());
         vec_clear(&l->queue);
         struct client *client = l->client;
-        l->client = NULL;
+        l->client = nullptr;
         client_free(client); /* this ends the requests that are under way */
     }
     image_unref(img);
@@ -551,14 +552,14 @@ static struct ending *find_deposed(struct txn_markers *ms, const struct image *i
         if (deposed(img, e) && e->out == 0 && !e->completing)
             return e;
     }
-    return NULL;
+    return nullptr;
 }
 
 static void drop_deposed(struct txn_markers *ms)
 {
     struct image *img = quorum_image(ms->parts.quorum);
     struct ending *e;
-    while ((e = find_deposed(ms, img)) != NULL) {
+    while ((e = find_deposed(ms, img)) != nullptr) {
         map_remove(&ms->endings, e->txn->id);
         waits_over(e);
         ending_free(e);

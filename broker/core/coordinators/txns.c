@@ -62,7 +62,7 @@ enum error_code txns_check(const struct txns *ts, const struct request *req, str
 {
     if (id.size == 0)
         return ERR_INVALID_REQUEST;
-    if (req->image == NULL || !self_has_lease(ts->parts.self))
+    if (req->image == nullptr || !self_has_lease(ts->parts.self))
         return ERR_COORDINATOR_NOT_AVAILABLE;
     return req->image->slots[image_slot_of(id)].node_id == ts->parts.self->id ? ERR_NONE
                                                                               : ERR_NOT_COORDINATOR;
@@ -74,7 +74,7 @@ static bool is_late(struct txns *ts, const struct request *req,
     thread_assert(&NET);
     bool to_group = !slice_is_null(group);
     int slot = image_slot_of(to_group ? group : producer->transactional_id);
-    if (req->image == NULL || req->image->slots[slot].node_id != ts->parts.self->id)
+    if (req->image == nullptr || req->image->slots[slot].node_id != ts->parts.self->id)
         return false; /* it is refused anyway */
     struct txn_arrival arrival = {.channel = to_group ? TXN_TO_GROUP : TXN_TO_COORDINATOR,
                                   .transactional_id = producer->transactional_id,
@@ -146,7 +146,7 @@ static bool take_up(struct txns *ts, struct slice id)
 static void tick_soon(struct txns *ts, int64_t after_ms)
 {
     struct timeval after = {.tv_sec = after_ms / 1000, .tv_usec = after_ms % 1000 * 1000};
-    if (ts->timer != NULL)
+    if (ts->timer != nullptr)
         event_add(ts->timer, &after);
 }
 
@@ -314,7 +314,7 @@ static void forget_idle(void *arg)
     arena_init(&arena, 0);
     static const enum txn_state STATES[][2] = {{TXN_EMPTY, TXN_EMPTY},
                                                {TXN_COMPLETE_COMMIT, TXN_COMPLETE_ABORT}};
-    for (size_t i = 0; img != NULL && i < ARRAY_COUNT(STATES); i++) {
+    for (size_t i = 0; img != nullptr && i < ARRAY_COUNT(STATES); i++) {
         struct stored_txn *list;
         int count = 0;
         if (quorum_list_txns(ts->parts.quorum, STATES[i][0], STATES[i][1], &arena, &list, &count) <
@@ -336,7 +336,7 @@ static void forget_idle(void *arg)
 static bool slots_changed(struct txns *ts)
 {
     struct image *img = quorum_image(ts->parts.quorum);
-    bool changed = img != NULL && memcmp(img->slots, ts->slots, sizeof(ts->slots)) != 0;
+    bool changed = img != nullptr && memcmp(img->slots, ts->slots, sizeof(ts->slots)) != 0;
     if (changed)
         memcpy(ts->slots, img->slots, sizeof(ts->slots));
     image_unref(img);
@@ -382,7 +382,7 @@ static void look(void *arg)
 {
     thread_assert(&NET);
     struct txns *ts = arg;
-    if (ts->timer != NULL)
+    if (ts->timer != nullptr)
         event_active(ts->timer, EV_TIMEOUT, 0);
 }
 
@@ -402,7 +402,7 @@ static void start_run(void *arg)
     struct txns *ts = arg;
     ts->markers = txn_markers_new(&ts->parts);
     ts->timer = evtimer_new(ts->parts.thread->base, on_timer, ts);
-    CHECK(ts->timer != NULL);
+    CHECK(ts->timer != nullptr);
     ts->forget_ms = clock_monotonic_ms() + FORGET_SCAN_MS;
     tick_soon(ts, LEASE_RETRY_MS);
 }
@@ -421,19 +421,19 @@ static void stop_run(void *arg)
     thread_assert(&NET);
     struct txns *ts = arg;
     event_free(ts->timer);
-    ts->timer = NULL;
+    ts->timer = nullptr;
     txn_markers_stop(ts->markers);
 }
 
 void txns_stop(struct txns *ts)
 {
-    if (ts != NULL)
+    if (ts != nullptr)
         net_call_wait(ts->parts.thread, stop_run, ts);
 }
 
 void txns_free(struct txns *ts)
 {
-    if (ts == NULL)
+    if (ts == nullptr)
         return;
     txn_markers_free(ts->markers);
     txn_late_free(ts->late);

@@ -30,8 +30,8 @@ static void on_go_on(evutil_socket_t fd, short what, void *arg)
     (void)fd, (void)what;
     struct answer *a = arg;
     void (*more)(void *arg) = a->more;
-    a->more = NULL;
-    if (more != NULL)
+    a->more = nullptr;
+    if (more != nullptr)
         more(a->arg);
 }
 
@@ -43,7 +43,7 @@ struct answer *answer_new(struct evhttp_request *req, struct answer_seat *seat)
     a->seat = seat;
     a->head = evhttp_request_get_command(req) == EVHTTP_REQ_HEAD;
     a->go_on = event_new(base, -1, 0, on_go_on, a);
-    CHECK(a->go_on != NULL);
+    CHECK(a->go_on != nullptr);
     seat->answer = a;
     return a;
 }
@@ -51,10 +51,10 @@ struct answer *answer_new(struct evhttp_request *req, struct answer_seat *seat)
 void answer_lose(struct answer *a)
 {
     /* libevent frees the request with the connection, unless it has detached the request. */
-    if (evhttp_request_get_connection(a->req) == NULL)
+    if (evhttp_request_get_connection(a->req) == nullptr)
         evhttp_request_free(a->req);
-    a->req = NULL;
-    a->seat = NULL;
+    a->req = nullptr;
+    a->seat = nullptr;
     event_active(a->go_on, EV_TIMEOUT, 0);
 }
 
@@ -62,8 +62,8 @@ void answer_lose(struct answer *a)
 static struct evhttp_request *answer_free(struct answer *a)
 {
     struct evhttp_request *req = a->req;
-    if (a->seat != NULL) {
-        a->seat->answer = NULL;
+    if (a->seat != nullptr) {
+        a->seat->answer = nullptr;
         a->seat->since_ms = clock_monotonic_ms();
     }
     if (a->gzip)
@@ -84,7 +84,7 @@ struct evhttp_request *answer_request(const struct answer *a)
 const char *answer_path(const struct answer *a)
 {
     const char *path = evhttp_uri_get_path(evhttp_request_get_evhttp_uri(a->req));
-    return path != NULL ? path : "";
+    return path != nullptr ? path : "";
 }
 
 const char *answer_asked(const struct answer *a, const char *header)
@@ -95,7 +95,7 @@ const char *answer_asked(const struct answer *a, const char *header)
 bool answer_asked_has(const struct answer *a, const char *header, const char *word)
 {
     const char *value = answer_asked(a, header);
-    return value != NULL && strcasestr(value, word) != NULL;
+    return value != nullptr && strcasestr(value, word) != nullptr;
 }
 
 const struct tls_conn *answer_tls(const struct answer *a)
@@ -128,11 +128,11 @@ struct http_client answer_client(const struct answer *a, struct arena *arena)
     char *address;
     uint16_t port;
     evhttp_connection_get_peer(evhttp_request_get_connection(a->req), &address, &port);
-    if (strncmp(address, "::ffff:", 7) == 0 && strchr(address, '.') != NULL)
+    if (strncmp(address, "::ffff:", 7) == 0 && strchr(address, '.') != nullptr)
         address += 7; /* an IPv4 client of an IPv6 socket */
     struct http_client client = {.address = arena_text(arena, address),
                                  .peer = arena_printf(arena, "%s:%d", address, port)};
-    if (answer_tls(a) != NULL && tls_conn_subject(answer_tls(a), &subject))
+    if (answer_tls(a) != nullptr && tls_conn_subject(answer_tls(a), &subject))
         client.subject = arena_copy(arena, buffer_slice(&subject));
     buffer_deinit(&subject);
     return client;
@@ -151,18 +151,18 @@ bool answer_refuses_changes(struct answer *a)
 
 void answer_header(struct answer *a, const char *name, const char *value)
 {
-    if (a->req != NULL)
+    if (a->req != nullptr)
         evhttp_add_header(evhttp_request_get_output_headers(a->req), name, value);
 }
 
 void answer_whole(struct answer *a, int status, const char *type, struct slice body)
 {
     answer_header(a, "Content-Type", type);
-    if (a->req != NULL && !a->head && body.size > 0)
+    if (a->req != nullptr && !a->head && body.size > 0)
         CHECK(evbuffer_add(evhttp_request_get_output_buffer(a->req), body.data, body.size) == 0);
     struct evhttp_request *req = answer_free(a);
-    if (req != NULL)
-        evhttp_send_reply(req, status, NULL, NULL);
+    if (req != nullptr)
+        evhttp_send_reply(req, status, nullptr, nullptr);
 }
 
 static void body_free(const void *data, size_t size, void *charge)
@@ -211,7 +211,7 @@ void answer_start(struct answer *a, const char *type, bool gzip)
         CHECK(deflateInit2(&a->deflate, GZIP_LEVEL, Z_DEFLATED, GZIP_WINDOW, GZIP_MEMORY,
                            Z_DEFAULT_STRATEGY) == Z_OK);
     }
-    if (a->req != NULL)
+    if (a->req != nullptr)
         evhttp_send_reply_start(a->req, HTTP_OK, "OK");
 }
 
@@ -235,7 +235,7 @@ static void pack(struct answer *a, const struct buffer *text, int flush)
 static struct evbuffer *piece(struct answer *a, struct buffer *text, int flush)
 {
     struct evbuffer *out = evbuffer_new();
-    CHECK(out != NULL);
+    CHECK(out != nullptr);
     if (a->gzip)
         pack(a, text, flush);
     const struct buffer *bytes = a->gzip ? &a->packed : text;
@@ -258,14 +258,14 @@ void answer_send(struct answer *a, struct buffer *text, void (*more)(void *arg),
 
 bool answer_is_pointless(const struct answer *a)
 {
-    return a->req == NULL || a->head;
+    return a->req == nullptr || a->head;
 }
 
 void answer_end(struct answer *a, struct buffer *text)
 {
     struct evbuffer *out = piece(a, text, Z_FINISH);
     struct evhttp_request *req = answer_free(a);
-    if (req != NULL) {
+    if (req != nullptr) {
         evhttp_send_reply_chunk(req, out);
         evhttp_send_reply_end(req);
     }
@@ -275,6 +275,6 @@ void answer_end(struct answer *a, struct buffer *text)
 void answer_abort(struct answer *a)
 {
     struct evhttp_request *req = answer_free(a);
-    if (req != NULL)
+    if (req != nullptr)
         evhttp_connection_free(evhttp_request_get_connection(req));
 }

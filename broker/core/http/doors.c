@@ -12,7 +12,7 @@
 
 static bool is_word(const char *text, const char *word)
 {
-    return text != NULL && strcasecmp(text, word) == 0;
+    return text != nullptr && strcasecmp(text, word) == 0;
 }
 
 /* Returns the setting that names a listener's certificate authorities. If it is empty, the system's
@@ -20,9 +20,9 @@ static bool is_word(const char *text, const char *word)
 static struct slice trust_of(const struct config *config, const char *name, enum config_key *key)
 {
     const char *text = config_listener_text(config, name, CONFIG_SSL_TRUSTED);
-    *key = text != NULL && *text != '\0' ? CONFIG_SSL_TRUSTED : CONFIG_SSL_TRUSTSTORE;
+    *key = text != nullptr && *text != '\0' ? CONFIG_SSL_TRUSTED : CONFIG_SSL_TRUSTSTORE;
     text = config_listener_text(config, name, *key);
-    return slice_from_text(text != NULL ? text : "");
+    return slice_from_text(text != nullptr ? text : "");
 }
 
 /* The HTTP port checks the certificates. Its authorities have to be those of the listener, or have
@@ -36,7 +36,7 @@ static bool certificates_count(const struct config *config, const struct listene
     if (!is_word(port->name, "https"))
         return false;
     if (slice_equal(ours, theirs) ||
-        (ours.size > 0 && config_override_text(config, port->name, "", key) != NULL))
+        (ours.size > 0 && config_override_text(config, port->name, "", key) != nullptr))
         return true;
     if (port == &config->http)
         LOG_WARN("the console takes no certificates for a listener that trusts other authorities",
@@ -50,19 +50,19 @@ static bool certificates_count(const struct config *config, const struct listene
 static void door_add(struct doors *d, const struct config *config,
                      const struct listener_address *port, const struct listener *listener)
 {
-    const char *name = listener_name(listener), *auth = NULL;
+    const char *name = listener_name(listener), *auth = nullptr;
     struct sasl *sasl = listener_sasl(listener);
     /* As in Kafka, a listener with SASL asks for certificates only by a key of its own. */
-    if (listener_tls(listener) != NULL)
-        auth = sasl != NULL ? config_override_text(config, name, "", CONFIG_SSL_CLIENT_AUTH)
-                            : config_listener_text(config, name, CONFIG_SSL_CLIENT_AUTH);
+    if (listener_tls(listener) != nullptr)
+        auth = sasl != nullptr ? config_override_text(config, name, "", CONFIG_SSL_CLIENT_AUTH)
+                               : config_listener_text(config, name, CONFIG_SSL_CLIENT_AUTH);
     struct door door = {sasl, is_word(auth, "required")};
-    d->has_sasl |= sasl != NULL;
+    d->has_sasl |= sasl != nullptr;
     d->requires_certificates |= door.needs_certificate;
-    if (sasl != NULL) {
+    if (sasl != nullptr) {
         if (!door.needs_certificate || certificates_count(config, port, name))
             vec_push(&d->with_sasl, door);
-    } else if (d->rules == NULL && (door.needs_certificate || is_word(auth, "requested")) &&
+    } else if (d->rules == nullptr && (door.needs_certificate || is_word(auth, "requested")) &&
                certificates_count(config, port, name)) {
         d->rules = listener_rules(listener);
     }
@@ -75,16 +75,17 @@ void doors_init(struct doors *d, const struct config *config, const struct serve
     *d = (struct doors){.failures = login_failures_new()};
     mutex_init(&d->lock);
     rng_system_bytes(d->attempts.key, sizeof(d->attempts.key));
-    for (int i = 0; (listener = server_listener(server, i)) != NULL; i++)
+    for (int i = 0; (listener = server_listener(server, i)) != nullptr; i++)
         door_add(d, config, port, listener);
     bool has_provider = false;
     FOR_EACH (door, d->with_sasl.items, d->with_sasl.count) {
         struct sasl_exchange *x = sasl_exchange_new_password(door->sasl);
-        d->has_passwords |= x != NULL;
-        has_provider |= sasl_provider(door->sasl) != NULL;
+        d->has_passwords |= x != nullptr;
+        has_provider |= sasl_provider(door->sasl) != nullptr;
         sasl_exchange_free(x);
     }
-    if (port == &config->http && !has_provider && config_text(config, CONFIG_OIDC_CLIENT) != NULL)
+    if (port == &config->http && !has_provider &&
+        config_text(config, CONFIG_OIDC_CLIENT) != nullptr)
         LOG_WARN("browsers cannot log in through the identity provider",
                  "key=%s way_out=\"OAUTHBEARER in sasl.enabled.mechanisms of a listener\"",
                  config_name(CONFIG_OIDC_CLIENT));
@@ -102,9 +103,9 @@ void doors_init(struct doors *d, const struct config *config, const struct serve
 const struct door *doors_with_provider(const struct doors *d, struct slice subject)
 {
     FOR_EACH (door, d->with_sasl.items, d->with_sasl.count)
-        if (door_is_open(door, subject) && sasl_provider(door->sasl) != NULL)
+        if (door_is_open(door, subject) && sasl_provider(door->sasl) != nullptr)
             return door;
-    return NULL;
+    return nullptr;
 }
 
 bool doors_offer_login(const struct doors *d, struct slice subject)
@@ -112,7 +113,7 @@ bool doors_offer_login(const struct doors *d, struct slice subject)
     FOR_EACH (door, d->with_sasl.items, d->with_sasl.count)
         if (door_is_open(door, subject))
             return true;
-    return d->rules != NULL && !slice_is_null(subject);
+    return d->rules != nullptr && !slice_is_null(subject);
 }
 
 void doors_deinit(struct doors *d)

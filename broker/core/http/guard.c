@@ -14,7 +14,7 @@ static bool is_among(struct slice name, const char *names)
     while (names_next(&rest, &one)) {
         const uint8_t *port = memchr(one.data, ':', one.size);
         bool any = one.size > 2 && memcmp(one.data, "*.", 2) == 0;
-        size_t size = (port != NULL ? (size_t)(port - one.data) : one.size) - any;
+        size_t size = (port != nullptr ? (size_t)(port - one.data) : one.size) - any;
         if (size > 0 && (any ? name.size > size : name.size == size) &&
             strncasecmp((const char *)name.data + name.size - size, (const char *)one.data + any,
                         size) == 0)
@@ -27,7 +27,7 @@ bool guard_host_is_ours(const char *host, const char *names)
 {
     struct in6_addr address;
     char name[256];
-    if (host == NULL)
+    if (host == nullptr)
         return true; /* browsers always send it */
     bool v6 = host[0] == '[';
     size_t size = strcspn(host + v6, v6 ? "]" : ":");
@@ -43,12 +43,12 @@ bool guard_host_is_ours(const char *host, const char *names)
 /* Browsers leave Sec-Fetch-Site out over plain HTTP to other machines. */
 bool guard_is_cross_site(const char *sec_fetch_site, const char *origin, const char *host)
 {
-    if (sec_fetch_site != NULL)
+    if (sec_fetch_site != nullptr)
         return strcmp(sec_fetch_site, "same-origin") != 0 && strcmp(sec_fetch_site, "none") != 0;
-    if (origin == NULL)
+    if (origin == nullptr)
         return false;
     const char *name = strstr(origin, "://");
-    return name == NULL || host == NULL || strcasecmp(name + 3, host) != 0;
+    return name == nullptr || host == nullptr || strcasecmp(name + 3, host) != 0;
 }
 
 bool guard_is_loopback(const char *address)
@@ -58,6 +58,6 @@ bool guard_is_loopback(const char *address)
 
 bool guard_is_json(const char *content_type)
 {
-    return content_type != NULL && strncasecmp(content_type, "application/json", 16) == 0 &&
-           strchr("; ", content_type[16]) != NULL;
+    return content_type != nullptr && strncasecmp(content_type, "application/json", 16) == 0 &&
+           strchr("; ", content_type[16]) != nullptr;
 }

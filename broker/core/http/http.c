@@ -89,7 +89,7 @@ static void on_closed(struct evhttp_connection *connection, void *arg)
 {
     thread_assert(&NET);
     struct http_conn *c = arg;
-    if (c->seat.answer != NULL)
+    if (c->seat.answer != nullptr)
         answer_lose(c->seat.answer);
     list_remove(&c->link);
     map_remove(&c->http->by_connection, MAP_KEY(connection));
@@ -100,11 +100,12 @@ static void on_closed(struct evhttp_connection *connection, void *arg)
 
 static void idlest_close(struct http *h)
 {
-    struct http_conn *idlest = NULL;
+    struct http_conn *idlest = nullptr;
     LIST_FOR_EACH (c, &h->conns, struct http_conn, link)
-        if (c->seat.answer == NULL && (idlest == NULL || c->seat.since_ms < idlest->seat.since_ms))
+        if (c->seat.answer == nullptr &&
+            (idlest == nullptr || c->seat.since_ms < idlest->seat.since_ms))
             idlest = c;
-    if (idlest != NULL)
+    if (idlest != nullptr)
         evhttp_connection_free(idlest->connection);
 }
 
@@ -113,24 +114,24 @@ static void idlest_close(struct http *h)
 static void adopt(struct http *h)
 {
     struct http_conn *c = h->accepted;
-    void *connection = NULL;
+    void *connection = nullptr;
     int one = 1;
-    if (c == NULL)
+    if (c == nullptr)
         return;
-    h->accepted = NULL;
+    h->accepted = nullptr;
     struct bufferevent *stream = c->stream;
-    bufferevent_getcb(stream, NULL, NULL, NULL, &connection);
-    if (connection == NULL) {
+    bufferevent_getcb(stream, nullptr, nullptr, nullptr, &connection);
+    if (connection == nullptr) {
         conn_free(c);
     } else {
         c->connection = connection;
         evhttp_connection_set_closecb(connection, on_closed, c);
-        bufferevent_set_timeouts(stream, NULL, &(struct timeval){.tv_sec = WRITE_S});
+        bufferevent_set_timeouts(stream, nullptr, &(struct timeval){.tv_sec = WRITE_S});
         bufferevent_setwatermark(stream, EV_READ, 0, h->body_bytes_max + 2 * HEADERS_MAX);
         setsockopt(bufferevent_getfd(stream), IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));
         list_push_back(&h->conns, &c->link);
         map_put(&h->by_connection, MAP_KEY(connection), c);
-        CHECK(evbuffer_add_cb(bufferevent_get_input(stream), on_received, c) != NULL);
+        CHECK(evbuffer_add_cb(bufferevent_get_input(stream), on_received, c) != nullptr);
     }
     bufferevent_decref(stream);
 }
@@ -158,7 +159,7 @@ static struct bufferevent *on_accepted(struct event_base *base, void *arg)
     struct http_conn *c = mem_zalloc(sizeof(*c));
     c->http = h;
     c->seat.since_ms = clock_monotonic_ms();
-    if (h->tls != NULL) {
+    if (h->tls != nullptr) {
         c->seat.tls = tls_accept(h->tls, -1);
         c->stream =
             bufferevent_openssl_socket_new(base, -1, tls_conn_share(c->seat.tls),
@@ -166,7 +167,7 @@ static struct bufferevent *on_accepted(struct event_base *base, void *arg)
     } else {
         c->stream = bufferevent_socket_new(base, -1, BEV_OPT_CLOSE_ON_FREE);
     }
-    CHECK(c->stream != NULL);
+    CHECK(c->stream != nullptr);
     bufferevent_incref(c->stream);
     h->accepted = c;
     /* One connection is accepted in each turn of the loop. Otherwise many new connections could
@@ -189,7 +190,7 @@ static void on_sweep(evutil_socket_t fd, short what, void *arg)
     struct http *h = arg;
     int64_t now_ms = clock_monotonic_ms();
     LIST_FOR_EACH (c, &h->conns, struct http_conn, link)
-        if (c->seat.answer == NULL && now_ms - c->seat.since_ms > IDLE_MS)
+        if (c->seat.answer == nullptr && now_ms - c->seat.since_ms > IDLE_MS)
             evhttp_connection_free(c->connection);
     accepting_set(h, true);
 }
@@ -201,8 +202,8 @@ static void on_request(struct evhttp_request *req, void *arg)
     adopt(h);
     struct evhttp_connection *connection = evhttp_request_get_connection(req);
     struct http_conn *c = map_find(&h->by_connection, MAP_KEY(connection));
-    if (c == NULL) {
-        evhttp_send_error(req, HTTP_INTERNAL, NULL);
+    if (c == nullptr) {
+        evhttp_send_error(req, HTTP_INTERNAL, nullptr);
         return;
     }
     received_set(c, evbuffer_get_length(bufferevent_get_input(c->stream)));
@@ -241,7 +242,7 @@ static void start_run(void *arg)
     h->sweep = event_new(base, -1, EV_PERSIST, on_sweep, h);
     h->adopt = event_new(base, -1, 0, on_adopt, h);
     h->shed = event_new(base, -1, 0, on_shed, h);
-    CHECK(h->server != NULL && h->sweep != NULL && h->adopt != NULL && h->shed != NULL);
+    CHECK(h->server != nullptr && h->sweep != nullptr && h->adopt != nullptr && h->shed != nullptr);
     event_add(h->sweep, &(struct timeval){.tv_sec = SWEEP_S});
     /* A body that is too large is read to its end. Otherwise its sender would not see the 413. */
     evhttp_set_flags(h->server, EVHTTP_SERVER_LINGERING_CLOSE);
@@ -251,10 +252,11 @@ static void start_run(void *arg)
     evhttp_set_bevcb(h->server, on_accepted, h);
     evhttp_set_gencb(h->server, on_request, h);
     for (int i = 0; i < h->sockets.count; i++) {
-        h->listeners[i] =
-            evconnlistener_new(base, NULL, NULL, LEV_OPT_CLOSE_ON_FREE | LEV_OPT_CLOSE_ON_EXEC,
-                               MAX(h->conns_max, BACKLOG_MIN), h->sockets.fds[i]);
-        CHECK(h->listeners[i] != NULL && evhttp_bind_listener(h->server, h->listeners[i]) != NULL);
+        h->listeners[i] = evconnlistener_new(base, nullptr, nullptr,
+                                             LEV_OPT_CLOSE_ON_FREE | LEV_OPT_CLOSE_ON_EXEC,
+                                             MAX(h->conns_max, BACKLOG_MIN), h->sockets.fds[i]);
+        CHECK(h->listeners[i] != nullptr &&
+              evhttp_bind_listener(h->server, h->listeners[i]) != nullptr);
         evconnlistener_set_error_cb(h->listeners[i], on_accept_failed);
     }
 }
@@ -297,7 +299,7 @@ void http_hosts(const struct config *config, const struct listener_address *port
     const char *more = config_text(config, CONFIG_HTTP_ALLOWED_HOSTS);
     char machine[256] = "";
     (void)gethostname(machine, sizeof(machine) - 1);
-    buffer_printf(out, "%s,%s,%s", machine, port->host, more != NULL ? more : "");
+    buffer_printf(out, "%s,%s,%s", machine, port->host, more != nullptr ? more : "");
     FOR_EACH (l, config->listeners, config->listeners_count)
         buffer_printf(out, ",%s", l->host);
     FOR_EACH (l, config->advertised, config->advertised_count)

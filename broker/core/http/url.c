@@ -9,7 +9,7 @@ static struct slice decode(struct arena *arena, struct slice text, bool plus_is_
     size_t size;
     char *bytes =
         evhttp_uridecode((const char *)arena_copy(arena, text).data, plus_is_blank, &size);
-    CHECK(bytes != NULL);
+    CHECK(bytes != nullptr);
     struct slice copy = arena_copy(arena, slice_of(bytes, size));
     free(bytes);
     return copy;
@@ -35,15 +35,15 @@ struct json *url_match(struct arena *arena, const char *pattern, struct slice pa
     struct slice rest = slice_from_text(pattern), wanted, part;
     while (slice_next(&rest, '/', &wanted)) {
         if (!slice_next(&path, '/', &part) || part.size == 0)
-            return NULL;
+            return nullptr;
         if (wanted.data[0] == '{')
             add(arena, map, slice_of(wanted.data + 1, wanted.size - 2), part);
         else if (!slice_equal(wanted, part))
-            return NULL;
+            return nullptr;
     }
     if (path.size > 0)
-        return NULL;
-    for (struct json *one = map->first; one != NULL; one = one->next)
+        return nullptr;
+    for (struct json *one = map->first; one != nullptr; one = one->next)
         one->text = decode(arena, one->text, false);
     return map;
 }

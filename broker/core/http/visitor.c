@@ -28,7 +28,7 @@ static bool user_set(struct visitor *v, struct slice user)
 {
     /* Such a name would not arrive unchanged at other brokers. */
     if (user.size == 0 || user.size > INT16_MAX || !utf8_is_valid(user) ||
-        memchr(user.data, '\0', user.size) != NULL)
+        memchr(user.data, '\0', user.size) != nullptr)
         return false;
     v->user = arena_copy(v->arena, user);
     return true;
@@ -47,14 +47,15 @@ static bool pause_among_few(struct visitor *v, int64_t ms)
 /* Frees the exchange, which may be NULL. Returns false if this node cannot tell now. */
 static bool exchange_run(struct visitor *v, struct sasl_exchange *x, struct slice message)
 {
-    enum sasl_progress progress = x != NULL ? sasl_exchange_take(x, v->img, message) : SASL_FAILED;
+    enum sasl_progress progress =
+        x != nullptr ? sasl_exchange_take(x, v->img, message) : SASL_FAILED;
     while (progress == SASL_WORK || (progress == SASL_WAIT && pause_among_few(v, SASL_WAIT_MS)))
         progress = sasl_exchange_work(x);
     if (progress == SASL_DONE && user_set(v, sasl_exchange_user(x))) {
         v->groups = arena_copy(v->arena, sasl_exchange_groups(x));
         v->lasts_ms = sasl_exchange_end_ms(x);
     }
-    if (progress == SASL_FAILED && x != NULL)
+    if (progress == SASL_FAILED && x != nullptr)
         v->refused_for = arena_text(v->arena, sasl_exchange_reason(x));
     sasl_exchange_free(x);
     return progress != SASL_LATER && progress != SASL_WAIT;
@@ -138,8 +139,8 @@ static void basic_check(struct visitor *v, const char *coded)
     struct buffer both = {0};
     const uint8_t *colon = base64_decode(slice_from_text(coded), &both) && both.size > 0
                                ? memchr(both.data, ':', both.size)
-                               : NULL;
-    if (colon != NULL) {
+                               : nullptr;
+    if (colon != nullptr) {
         size_t size = (size_t)(colon - both.data);
         visitor_check_password(v, slice_of(both.data, size),
                                slice_of(colon + 1, both.size - size - 1));
@@ -161,13 +162,13 @@ void visitor_check(struct visitor *v, const char *authorization)
 {
     const struct doors *d = v->doors;
     struct buffer name = {0};
-    if (authorization != NULL && d->has_sasl) {
+    if (authorization != nullptr && d->has_sasl) {
         if (strncasecmp(authorization, "Basic ", 6) == 0)
             basic_check(v, authorization + 6);
         else if (strncasecmp(authorization, "Bearer ", 7) == 0)
             bearer_check(v, authorization + 7);
     }
-    if (slice_is_null(v->user) && d->rules != NULL && !slice_is_null(v->subject)) {
+    if (slice_is_null(v->user) && d->rules != nullptr && !slice_is_null(v->subject)) {
         if (principal_rules_apply(d->rules, v->subject, &name))
             user_set(v, buffer_slice(&name));
     } else if (!d->has_sasl) {

@@ -99,9 +99,9 @@ static void socket_close(struct client *c)
         return;
     event_free(c->readable);
     event_free(c->writable);
-    c->readable = c->writable = NULL;
+    c->readable = c->writable = nullptr;
     tls_conn_free(c->secure);
-    c->secure = c->ahead.tls = NULL;
+    c->secure = c->ahead.tls = nullptr;
     close(c->fd);
     c->fd = -1;
     c->connecting = false;
@@ -111,10 +111,10 @@ static void disconnect(struct client *c)
 {
     thread_assert(&NET);
     resolve_cancel(c->resolving);
-    c->resolving = NULL;
+    c->resolving = nullptr;
     socket_close(c);
     free(c->frame);
-    c->frame = NULL;
+    c->frame = nullptr;
     c->head_size = c->frame_got = c->frame_size = 0;
     read_ahead_deinit(&c->ahead);
     evbuffer_drain(c->output, evbuffer_get_length(c->output));
@@ -143,12 +143,12 @@ static void fail_all(struct client *c, int err)
     list_splice(&failed, &c->calls);
     c->depth++;
     struct list *link;
-    while ((link = list_pop_front(&failed)) != NULL) {
+    while ((link = list_pop_front(&failed)) != nullptr) {
         struct client_call *call = CONTAINER_OF(link, struct client_call, link);
-        call->answered(call->arg, err, NULL);
+        call->answered(call->arg, err, nullptr);
         free(call);
     }
-    if (idle && c->lost != NULL && !c->freed)
+    if (idle && c->lost != nullptr && !c->freed)
         c->lost(c->lost_arg);
     c->depth--;
     client_release(c);
@@ -166,16 +166,16 @@ static int64_t first_deadline(const struct client *c)
 static struct client_call *upload_find(const struct client *c)
 {
     if (list_is_empty(&c->calls) || c->fd < 0 || c->connecting)
-        return NULL;
+        return nullptr;
     struct client_call *call = CONTAINER_OF(c->calls.next, struct client_call, link);
-    return call->upload_end > 0 ? call : NULL;
+    return call->upload_end > 0 ? call : nullptr;
 }
 
 static void upload_look(struct client *c, int64_t now_ms)
 {
     struct client_call *call = upload_find(c);
     int waiting;
-    if (call == NULL || ioctl(c->fd, TIOCOUTQ, &waiting) != 0)
+    if (call == nullptr || ioctl(c->fd, TIOCOUTQ, &waiting) != 0)
         return;
     int64_t delivered = c->queued - (int64_t)evbuffer_get_length(c->output) - waiting;
     if (delivered > c->delivered)
@@ -193,7 +193,7 @@ static void timer_arm(struct client *c)
     }
     int64_t first = MIN(first_deadline(c), c->connecting ? c->connect_deadline_ms : INT64_MAX);
     int64_t left = MAX(first - clock_monotonic_ms(), (int64_t)0);
-    if (upload_find(c) != NULL)
+    if (upload_find(c) != nullptr)
         left = MIN(left, (int64_t)UPLOAD_LOOK_MS);
     struct timeval after = {.tv_sec = left / 1000, .tv_usec = left % 1000 * 1000};
     event_add(c->timer, &after);
@@ -220,7 +220,7 @@ static void address_silent(struct client *c)
     int i = c->address_next - 1;
     char text[NI_MAXHOST] = "";
     getnameinfo((const struct sockaddr *)&c->addresses.items[i], c->addresses.sizes[i], text,
-                sizeof(text), NULL, 0, NI_NUMERICHOST);
+                sizeof(text), nullptr, 0, NI_NUMERICHOST);
     if (c->addresses.count > 1 && !c->complained && !c->silent) {
         LOG_WARN("an address of a broker does not answer, trying another one",
                  "host=%s port=%d address=%s", c->host, c->port, text);
@@ -283,13 +283,13 @@ struct client *client_new(struct net_thread *thread, const char *host, int32_t p
     list_init(&c->calls);
     c->output = evbuffer_new();
     c->timer = evtimer_new(thread->base, on_timer, c);
-    CHECK(c->output != NULL && c->timer != NULL);
+    CHECK(c->output != nullptr && c->timer != nullptr);
     return c;
 }
 
 void client_free(struct client *c)
 {
-    if (c == NULL)
+    if (c == nullptr)
         return;
     net_assert(c->thread);
     c->freed = true;
@@ -345,7 +345,7 @@ const char *client_reason(const struct client *c)
 
 const char *client_error_text(const struct client *c, int err)
 {
-    if (err == -EHOSTUNREACH && c->lookup_error != NULL)
+    if (err == -EHOSTUNREACH && c->lookup_error != nullptr)
         return c->lookup_error;
     return err == -EPROTO && c->reason[0] != '\0' ? c->reason : strerror(-err);
 }
@@ -434,9 +434,9 @@ static int connect_next(struct client *c)
     connect_bound(c);
     c->readable = event_new(c->thread->base, fd, EV_READ | EV_PERSIST, on_readable, c);
     c->writable = event_new(c->thread->base, fd, EV_WRITE, on_writable, c);
-    CHECK(c->readable != NULL && c->writable != NULL);
-    event_add(c->readable, NULL);
-    event_add(c->writable, NULL);
+    CHECK(c->readable != nullptr && c->writable != nullptr);
+    event_add(c->readable, nullptr);
+    event_add(c->writable, nullptr);
     return 0;
 }
 
@@ -454,13 +454,13 @@ static void resolved(void *arg, const char *error)
 {
     struct client *c = arg;
     struct addresses known = {0};
-    c->resolving = NULL;
-    if (error == NULL || !c->foreign)
+    c->resolving = nullptr;
+    if (error == nullptr || !c->foreign)
         hosts_find(c->thread->hosts, c->host, c->port, &known);
     if (c->fd >= 0 && addresses_have(&known, &c->addresses.items[c->address_next - 1]))
         return;
     int err = -EHOSTUNREACH;
-    c->lookup_error = known.count == 0 ? error : NULL;
+    c->lookup_error = known.count == 0 ? error : nullptr;
     if (c->fd < 0 || c->connecting) {
         socket_close(c);
         c->addresses = known;
@@ -475,7 +475,7 @@ static int connect_start(struct client *c)
 {
     thread_assert(&NET);
     c->without_tls = false;
-    c->lookup_error = NULL;
+    c->lookup_error = nullptr;
     c->address_next = 0;
     if (hosts_numeric(c->host, c->port, &c->addresses))
         return connect_any(c, -EHOSTUNREACH);
@@ -490,7 +490,7 @@ static int connect_start(struct client *c)
  * no request is repeated. */
 static bool again_without_tls(struct client *c)
 {
-    if (c->secure == NULL || tls_is_open(c->secure) || !tls_is_optional(c->tls))
+    if (c->secure == nullptr || tls_is_open(c->secure) || !tls_is_optional(c->tls))
         return false;
     socket_close(c);
     c->without_tls = true;
@@ -516,14 +516,14 @@ static void broken(struct client *c)
 static void write_some(struct client *c)
 {
     while (evbuffer_get_length(c->output) > 0) {
-        ssize_t n =
-            c->secure != NULL ? tls_write(c->secure, c->output) : evbuffer_write(c->output, c->fd);
+        ssize_t n = c->secure != nullptr ? tls_write(c->secure, c->output)
+                                         : evbuffer_write(c->output, c->fd);
         if (n > 0)
             continue;
         if (n < 0 && errno == EINPROGRESS) /* on_readable() continues */
             return;
         if (n < 0 && (errno == EAGAIN || errno == EINTR)) {
-            event_add(c->writable, NULL);
+            event_add(c->writable, nullptr);
             return;
         }
         errno = n < 0 ? errno : EPIPE;
@@ -551,7 +551,7 @@ static void on_writable(evutil_socket_t fd, short what, void *arg)
         c->connecting = false;
         address_prefer(c, c->address_next - 1);
         timer_arm(c);
-        if (c->tls != NULL && !c->without_tls)
+        if (c->tls != nullptr && !c->without_tls)
             c->secure = c->ahead.tls = tls_connect(c->tls, fd, c->host);
     }
     write_some(c);
@@ -563,13 +563,13 @@ static struct client_call *call_of_frame(struct client *c)
     int32_t correlation_id = (int32_t)wire_load(c->frame, 4);
     while (!list_is_empty(&c->calls)) {
         struct client_call *call = CONTAINER_OF(c->calls.next, struct client_call, link);
-        if (call->goes_on == NULL || call->exchange.correlation_id == correlation_id)
+        if (call->goes_on == nullptr || call->exchange.correlation_id == correlation_id)
             return call;
         list_remove(&call->link);
-        call->answered(call->arg, -ESTALE, NULL);
+        call->answered(call->arg, -ESTALE, nullptr);
         free(call);
     }
-    return NULL;
+    return nullptr;
 }
 
 /* Decodes the complete frame and calls the request's callback. */
@@ -579,15 +579,15 @@ static void answer(struct client *c)
     struct arena arena;
     int rc = -EBADMSG;
     arena_init(&arena, c->frame_size * ARENA_GROWTH_MAX + 65536);
-    if (call != NULL) {
+    if (call != nullptr) {
         void *response = arena_need(&arena, api_find(call->exchange.api_key)->response.struct_size);
         rc = exchange_decode(&call->exchange, slice_of(c->frame, c->frame_size), &arena, response);
-        bool last = rc != 0 || call->goes_on == NULL || !call->goes_on(response);
+        bool last = rc != 0 || call->goes_on == nullptr || !call->goes_on(response);
         if (last)
             list_remove(&call->link);
         c->last_error = rc;
         c->depth++;
-        call->answered(call->arg, rc, rc == 0 ? response : NULL);
+        call->answered(call->arg, rc, rc == 0 ? response : nullptr);
         c->depth--;
         if (last)
             free(call);
@@ -623,7 +623,7 @@ static void on_readable(evutil_socket_t fd, short what, void *arg)
     read_ahead_begin(&c->ahead);
     while (c->fd >= 0 && !c->freed) {
         int rc;
-        if (c->frame == NULL) {
+        if (c->frame == nullptr) {
             rc = receive(c, c->head + c->head_size, sizeof(c->head) - c->head_size, &c->head_size);
             if (rc > 0 && c->head_size == sizeof(c->head)) {
                 c->frame_size = wire_load(c->head, 4);
@@ -640,7 +640,7 @@ static void on_readable(evutil_socket_t fd, short what, void *arg)
         }
         if (rc <= 0)
             break;
-        if (c->frame != NULL && c->frame_got == c->frame_size) {
+        if (c->frame != nullptr && c->frame_got == c->frame_size) {
             int connection = c->fd;
             uint8_t *frame = c->frame;
             wakeups_hold();
@@ -648,13 +648,13 @@ static void on_readable(evutil_socket_t fd, short what, void *arg)
             wakeups_release();
             if (c->fd == connection && c->frame == frame) {
                 free(c->frame);
-                c->frame = NULL;
+                c->frame = nullptr;
                 c->head_size = 0;
                 timer_arm(c);
             }
         }
     }
-    if (c->secure != NULL && !c->freed)
+    if (c->secure != nullptr && !c->freed)
         write_some(c); /* the output may have waited for the handshake */
     c->depth--;
     client_release(c);
@@ -671,7 +671,7 @@ void client_send(struct client *c, int16_t api_key, int16_t version, const void 
                                  .answered = answered,
                                  .arg = arg};
     c->next_correlation = c->next_correlation < INT32_MAX ? c->next_correlation + 1 : 0;
-    if (c->fd < 0 && c->resolving == NULL) {
+    if (c->fd < 0 && c->resolving == nullptr) {
         int rc = c->pending_error != 0 ? c->pending_error : connect_start(c);
         if (rc < 0) {
             list_push_back(&c->calls, &call->link);

@@ -26,7 +26,7 @@ static const char *authorities_read(const struct https *h, int *fd)
 
 static char *copy_of(const char *text)
 {
-    return text != NULL && *text != '\0' ? mem_strdup(text) : NULL;
+    return text != nullptr && *text != '\0' ? mem_strdup(text) : nullptr;
 }
 
 struct https *https_new(const struct https_settings *settings, char error[HTTPS_ERROR_MAX])
@@ -38,27 +38,27 @@ struct https *https_new(const struct https_settings *settings, char error[HTTPS_
     /* Files that were written for Kafka may name Java's own store here. */
     int fd;
     const char *why = authorities_read(h, &fd);
-    if (why != NULL) {
+    if (why != nullptr) {
         LOG_WARN("the identity provider's truststore cannot be used, so the system's counts",
                  "reason=\"%s\"", why);
         free(h->truststore);
         free(h->trusted);
-        h->truststore = h->trusted = NULL;
+        h->truststore = h->trusted = nullptr;
     }
     if (fd >= 0)
         close(fd);
     struct web_settings web = {.proxy = settings->proxy,
-                               .trust_advice = why == NULL && fd >= 0 ? TRUST_ADVICE : NULL};
-    if ((h->web = web_new(&web, &why)) != NULL)
+                               .trust_advice = why == nullptr && fd >= 0 ? TRUST_ADVICE : nullptr};
+    if ((h->web = web_new(&web, &why)) != nullptr)
         return h;
     snprintf(error, HTTPS_ERROR_MAX, "libcurl cannot be loaded: %s", why);
     https_free(h);
-    return NULL;
+    return nullptr;
 }
 
 void https_free(struct https *h)
 {
-    if (h == NULL)
+    if (h == nullptr)
         return;
     web_free(h->web);
     free(h->truststore);
@@ -74,19 +74,19 @@ bool https_ask(const struct https *h, const struct https_request *request, struc
     const char *why = authorities_read(h, &fd), *form = request->form;
     char path[32];
     snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
-    struct web_request web = {.method = form != NULL ? "POST" : "GET",
+    struct web_request web = {.method = form != nullptr ? "POST" : "GET",
                               .url = request->url,
                               .user = request->user,
                               .password = request->password,
-                              .trusted = fd >= 0 ? path : NULL,
-                              .form = form != NULL ? slice_from_text(form) : SLICE_NULL,
+                              .trusted = fd >= 0 ? path : nullptr,
+                              .form = form != nullptr ? slice_from_text(form) : SLICE_NULL,
                               .answer_bytes_max = HTTPS_BYTES_MAX,
                               .timeout_ms = HTTPS_TIMEOUT_S * 1000,
-                              .redirects_max = form != NULL ? 0 : REDIRECTS_MAX};
-    struct web_answer a = why == NULL ? web_ask(h->web, &web) : (struct web_answer){0};
+                              .redirects_max = form != nullptr ? 0 : REDIRECTS_MAX};
+    struct web_answer a = why == nullptr ? web_ask(h->web, &web) : (struct web_answer){0};
     if (fd >= 0)
         close(fd);
-    if (why != NULL)
+    if (why != nullptr)
         snprintf(error, HTTPS_ERROR_MAX, "the truststore cannot be used: %s", why);
     else if (a.too_large)
         snprintf(error, HTTPS_ERROR_MAX, "the answer has more than %d bytes", HTTPS_BYTES_MAX);

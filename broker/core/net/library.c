@@ -7,13 +7,13 @@
 const char *library_load(const char *file, const struct library_function *functions, size_t count)
 {
     void *library = dlopen(file, RTLD_NOW | RTLD_LOCAL);
-    if (library == NULL)
+    if (library == nullptr)
         return dlerror();
     for (size_t i = 0; i < count; i++) {
         void *address = dlsym(library, functions[i].name);
-        if (address == NULL)
+        if (address == nullptr)
             return dlerror();
         memcpy(functions[i].pointer, &address, sizeof(address));
     }
-    return NULL;
+    return nullptr;
 }

@@ -53,12 +53,12 @@ static int64_t busy_us(int id)
     char path[64], text[96] = "", *end;
     snprintf(path, sizeof(path), "/proc/self/task/%d/schedstat", id);
     FILE *f = fopen(path, "re"); /* ns on a processor, ns of waiting for one, … */
-    if (f == NULL)
+    if (f == nullptr)
         return 0;
     const char *line = fgets(text, sizeof(text), f);
     fclose(f);
-    int64_t worked_ns = line != NULL ? strtoll(text, &end, 10) : 0;
-    return line != NULL ? (worked_ns + strtoll(end, NULL, 10)) / 1000 : 0;
+    int64_t worked_ns = line != nullptr ? strtoll(text, &end, 10) : 0;
+    return line != nullptr ? (worked_ns + strtoll(end, nullptr, 10)) / 1000 : 0;
 }
 
 int64_t net_busy_us(const struct net *net, int *threads)
@@ -78,7 +78,7 @@ bool net_is_current(const struct net_thread *thread)
 void net_assert(const struct net_thread *thread)
 {
     thread_assert(&NET);
-    CHECK(running == thread || running == NULL);
+    CHECK(running == thread || running == nullptr);
 }
 
 static void thread_close(struct net_thread *t)
@@ -115,16 +115,16 @@ static int thread_open(struct net_thread *t, int index, const char *name)
     /* A connection that has more to read than its turn allows makes itself active again. Without
      * this limit, a few such connections would keep the loop from ever checking other sockets and
      * timers. */
-    event_config_set_max_dispatch_interval(config, NULL, EVENTS_UNTIL_LOOK, 0);
+    event_config_set_max_dispatch_interval(config, nullptr, EVENTS_UNTIL_LOOK, 0);
     makes_base = true;
     t->base = event_base_new_with_config(config);
     makes_base = false;
     event_config_free(config);
-    if (t->base == NULL)
+    if (t->base == nullptr)
         return -ENOMEM;
     t->inbox_event =
         event_new(t->base, inbox_fd(&t->inbox), EV_READ | EV_PERSIST | EV_ET, inbox_readable, t);
-    CHECK(t->inbox_event != NULL && event_add(t->inbox_event, NULL) == 0);
+    CHECK(t->inbox_event != nullptr && event_add(t->inbox_event, nullptr) == 0);
     rc = thread_start(&t->thread, &NET, name, net_run, t);
     t->started = rc == 0;
     if (rc < 0)
@@ -215,7 +215,7 @@ void net_stop(struct net *net)
         if (!t->started)
             continue;
         net_call(t, loop_break, t);
-        pthread_join(t->thread, NULL);
+        pthread_join(t->thread, nullptr);
     }
     /* The loops have ended, so this thread runs the messages that are left. */
     thread_set_role(&NET);
@@ -259,7 +259,7 @@ static void call_run(struct inbox_message *message)
 {
     struct net_call_message *call = CONTAINER_OF(message, struct net_call_message, message);
     call->fn(call->arg);
-    if (call->done != NULL)
+    if (call->done != nullptr)
         sem_post(call->done);
     else
         free(call);

@@ -31,7 +31,7 @@ struct late {
 void output_init(struct output *o, struct tls_conn *tls)
 {
     *o = (struct output){.ready = evbuffer_new(), .tls = tls};
-    CHECK(o->ready != NULL);
+    CHECK(o->ready != nullptr);
     list_init(&o->late);
 }
 
@@ -65,13 +65,13 @@ size_t output_memory(const struct output *o)
 
 static struct late *last_late(const struct output *o)
 {
-    return list_is_empty(&o->late) ? NULL : CONTAINER_OF(o->late.prev, struct late, link);
+    return list_is_empty(&o->late) ? nullptr : CONTAINER_OF(o->late.prev, struct late, link);
 }
 
 /* Reserves room at the end of `to`. Returns NULL if there is no memory. */
 static void *room_take(struct evbuffer *to, size_t size, struct evbuffer_iovec *room)
 {
-    return evbuffer_reserve_space(to, (ev_ssize_t)size, room, 1) == 1 ? room->iov_base : NULL;
+    return evbuffer_reserve_space(to, (ev_ssize_t)size, room, 1) == 1 ? room->iov_base : nullptr;
 }
 
 static void room_fill(struct evbuffer *to, size_t size, struct evbuffer_iovec *room)
@@ -83,16 +83,16 @@ static void room_fill(struct evbuffer *to, size_t size, struct evbuffer_iovec *r
 static bool add_bytes(struct output *o, const uint8_t *data, size_t size)
 {
     struct late *last = last_late(o);
-    struct evbuffer *to = last != NULL ? last->behind : o->ready;
+    struct evbuffer *to = last != nullptr ? last->behind : o->ready;
     struct evbuffer_iovec room;
     if (size == 0)
         return true;
     void *at = room_take(to, size, &room);
-    if (at == NULL)
+    if (at == nullptr)
         return false;
     memcpy(at, data, size);
     room_fill(to, size, &room);
-    o->late_bytes += last != NULL ? size : 0;
+    o->late_bytes += last != nullptr ? size : 0;
     return true;
 }
 
@@ -103,7 +103,7 @@ static void add_late(struct output *o, const struct file_range *file)
                        .good_to = file->size,
                        .good_ms = clock_monotonic_ms(),
                        .behind = evbuffer_new()};
-    CHECK(l->behind != NULL);
+    CHECK(l->behind != nullptr);
     list_push_back(&o->late, &l->link);
     o->late_bytes += (size_t)file->size;
 }
@@ -119,7 +119,7 @@ static bool copy(struct evbuffer *to, const struct file_range *file, int32_t fro
 {
     struct evbuffer_iovec room;
     void *at = room_take(to, (size_t)size, &room);
-    if (at == NULL || !read_part(file, from, size, at))
+    if (at == nullptr || !read_part(file, from, size, at))
         return false;
     room_fill(to, (size_t)size, &room);
     return true;
@@ -139,13 +139,13 @@ static bool is_copied(const struct output *o, const struct file_range *file)
 static bool add_file(struct output *o, const struct file_range *file)
 {
     struct late *last = last_late(o);
-    if (file->bytes != NULL && !add_bytes(o, file->bytes, (size_t)file->size))
+    if (file->bytes != nullptr && !add_bytes(o, file->bytes, (size_t)file->size))
         return false;
     /* If the file cannot be read, the same error shows when its turn comes. */
-    bool copied = file->bytes == NULL && is_copied(o, file) &&
-                  copy(last != NULL ? last->behind : o->ready, file, 0, file->size);
-    o->late_bytes += copied && last != NULL ? (size_t)file->size : 0;
-    if (file->bytes != NULL || copied) {
+    bool copied = file->bytes == nullptr && is_copied(o, file) &&
+                  copy(last != nullptr ? last->behind : o->ready, file, 0, file->size);
+    o->late_bytes += copied && last != nullptr ? (size_t)file->size : 0;
+    if (file->bytes != nullptr || copied) {
         o->copied_bytes += (size_t)file->size;
         file->release(file->owner);
         return true;
@@ -160,8 +160,8 @@ bool output_add(struct output *o, struct wire_writer *answer)
     size_t done = 0, taken = 0, count = answer->splices.count;
     struct wire_splice *splices = answer->splices.items;
     bool all = true;
-    if (o->tls != NULL && output_size(o) == 0 && tls_kernel_sends(o->tls))
-        o->tls = NULL;
+    if (o->tls != nullptr && output_size(o) == 0 && tls_kernel_sends(o->tls))
+        o->tls = nullptr;
     if (output_size(o) == 0)
         o->added_bytes = o->copied_bytes = 0;
     o->added_bytes += bytes->size;
@@ -258,9 +258,9 @@ static ssize_t send_file(struct output *o, int fd)
 
 static ssize_t write_some(struct output *o, int fd)
 {
-    if (o->tls == NULL && evbuffer_get_length(o->ready) == 0 && !list_is_empty(&o->late))
+    if (o->tls == nullptr && evbuffer_get_length(o->ready) == 0 && !list_is_empty(&o->late))
         return send_file(o, fd);
-    if (o->tls == NULL)
+    if (o->tls == nullptr)
         return evbuffer_write(o->ready, fd);
     while (evbuffer_get_length(o->ready) < PIECE_BYTES && !list_is_empty(&o->late))
         if (!make_ready(o))
@@ -283,7 +283,7 @@ ssize_t output_write(struct output *o, int fd)
         return -1;
     }
     /* A large answer takes several writes. Each would be a packet, and wake the client. */
-    if (output_size(o) > (o->tls != NULL ? PIECE_BYTES + COPIED_PIECE_MAX : COPIED_PIECE_MAX))
+    if (output_size(o) > (o->tls != nullptr ? PIECE_BYTES + COPIED_PIECE_MAX : COPIED_PIECE_MAX))
         cork(o, fd, true);
     errno = 0;
     ssize_t n = write_some(o, fd);

@@ -26,7 +26,7 @@ void read_ahead_begin(struct read_ahead *a)
 
 bool read_ahead_any(const struct read_ahead *a)
 {
-    return a->at < a->end || (a->tls != NULL && tls_pending(a->tls));
+    return a->at < a->end || (a->tls != nullptr && tls_pending(a->tls));
 }
 
 static ssize_t from_socket(struct read_ahead *a, int fd, void *out, size_t size)
@@ -47,11 +47,11 @@ static ssize_t from_tls(struct read_ahead *a, void *out, size_t size)
 {
     struct tls_socket *s = tls_conn_socket(a->tls);
     bool had_any = tls_pending(a->tls);
-    if (s != NULL)
+    if (s != nullptr)
         tls_socket_read_ahead(s, a->small ? AHEAD_BYTES : TLS_AHEAD_BYTES);
     ssize_t n = tls_recv(a->tls, out, size);
     /* What was buffered may be from an earlier turn, and the socket may have more by now. */
-    if (s != NULL && !had_any)
+    if (s != nullptr && !had_any)
         a->drained = tls_socket_was_drained(s);
     return n;
 }
@@ -62,7 +62,7 @@ ssize_t read_ahead_recv(struct read_ahead *a, int fd, void *out, size_t size)
         errno = EAGAIN;
         return -1;
     }
-    if (a->tls != NULL) /* it has a buffer of its own */
+    if (a->tls != nullptr) /* it has a buffer of its own */
         return from_tls(a, out, size);
     if (a->at == a->end)
         return from_socket(a, fd, out, size);
@@ -71,7 +71,7 @@ ssize_t read_ahead_recv(struct read_ahead *a, int fd, void *out, size_t size)
     a->at += taken;
     if (a->at == a->end) {
         free(a->bytes);
-        a->bytes = NULL;
+        a->bytes = nullptr;
     }
     return (ssize_t)taken;
 }

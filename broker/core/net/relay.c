@@ -90,7 +90,7 @@ static bool greet(struct pair *p)
 {
     if (!tls_is_open(p->tls) && tls_handshake(p->tls) != 0) {
         if (errno == EAGAIN)
-            event_add(p->peer_out, NULL);
+            event_add(p->peer_out, nullptr);
         p->peer_ended = errno != EAGAIN && errno != EINPROGRESS;
         if (errno == EPROTO && log_is_due(&p->relay->logged_ms.no_tls))
             complain(p, "no TLS with a node of the quorum", tls_conn_error(p->tls));
@@ -140,7 +140,7 @@ static bool from_own(struct pair *p)
 static bool has_room_later(struct event *writable)
 {
     if (errno == EAGAIN)
-        event_add(writable, NULL);
+        event_add(writable, nullptr);
     return errno == EAGAIN || errno == EINPROGRESS || errno == EINTR;
 }
 
@@ -173,7 +173,7 @@ static bool is_over(const struct pair *p)
 static void listen_to(struct event *readable, bool on)
 {
     if (on)
-        event_add(readable, NULL);
+        event_add(readable, nullptr);
     else
         event_del(readable);
 }
@@ -213,7 +213,7 @@ static void pair_start(void *arg)
     struct pair *p = arg;
     struct relay *r = p->relay;
     struct event_base *base = r->net.threads[0].base;
-    p->tls = p->accepted ? tls_accept(r->accepts, p->fd) : tls_connect(r->connects, p->fd, NULL);
+    p->tls = p->accepted ? tls_accept(r->accepts, p->fd) : tls_connect(r->connects, p->fd, nullptr);
     list_push_back(&r->pairs, &p->link);
     p->to_peer = evbuffer_new();
     p->to_own = evbuffer_new();
@@ -221,8 +221,8 @@ static void pair_start(void *arg)
     p->peer_out = event_new(base, p->fd, EV_WRITE, on_event, p);
     p->own_in = event_new(base, p->plain, EV_READ | EV_PERSIST, on_event, p);
     p->own_out = event_new(base, p->plain, EV_WRITE, on_event, p);
-    CHECK(p->to_peer != NULL && p->to_own != NULL && p->peer_in != NULL && p->peer_out != NULL &&
-          p->own_in != NULL && p->own_out != NULL);
+    CHECK(p->to_peer != nullptr && p->to_own != nullptr && p->peer_in != nullptr &&
+          p->peer_out != nullptr && p->own_in != nullptr && p->own_out != nullptr);
     turn(p);
 }
 
@@ -265,15 +265,16 @@ const char *relay_missed(const struct config *c)
     const char *host = c->controller.host;
     if (strncmp(host, "127.", 4) == 0 || strcmp(host, "::1") == 0 ||
         strcasecmp(host, "localhost") == 0)
-        return NULL;
+        return nullptr;
     if (c->controller.security_protocol != SECURITY_SSL)
         return config_name(CONFIG_PROTOCOL_MAP);
-    return config_number(c, CONFIG_QUORUM_PLAINTEXT) ? config_name(CONFIG_QUORUM_PLAINTEXT) : NULL;
+    return config_number(c, CONFIG_QUORUM_PLAINTEXT) ? config_name(CONFIG_QUORUM_PLAINTEXT)
+                                                     : nullptr;
 }
 
 struct tls *relay_tls(const struct relay *r)
 {
-    return r != NULL ? r->connects : NULL;
+    return r != nullptr ? r->connects : nullptr;
 }
 
 static void end_all(void *arg)
@@ -286,7 +287,7 @@ static void end_all(void *arg)
 
 void relay_stop(struct relay *r)
 {
-    if (r == NULL)
+    if (r == nullptr)
         return;
     net_call_wait(&r->net.threads[0], end_all, r);
     net_stop(&r->net);

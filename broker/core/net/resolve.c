@@ -17,7 +17,7 @@ static void ended(void *arg)
 {
     thread_assert(&NET);
     struct resolve *r = arg;
-    if (r->done != NULL)
+    if (r->done != nullptr)
         r->done(r->arg, r->wait.error);
     free(r);
 }
@@ -39,9 +39,9 @@ struct resolve *resolve_start(struct net_thread *thread, const char *host, bool 
 
 void resolve_cancel(struct resolve *r)
 {
-    if (r == NULL)
+    if (r == nullptr)
         return;
-    r->done = NULL;
+    r->done = nullptr;
     if (hosts_cancel(r->thread->hosts, &r->wait))
         free(r); /* else ended() is on its way */
 }

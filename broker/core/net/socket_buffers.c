@@ -25,7 +25,7 @@ static int64_t tuned_read(const struct direction *d)
 {
     int64_t largest = d->usual;
     struct buffer text = {0};
-    if (text_file_bytes(d->tuning, &text) == NULL) {
+    if (text_file_bytes(d->tuning, &text) == nullptr) {
         struct slice rest = slice_trim(buffer_slice(&text)), last = rest;
         while (!slice_is_null(rest))
             slice_next(&rest, '\t', &last);

@@ -21,12 +21,12 @@ static const struct {
 
 static const char *value_of(const struct tls *t, const char *listener, enum config_key key)
 {
-    const char *text = t->config != NULL ? config_listener_text(t->config, listener, key)
-                                         : t->client.find(t->client.settings, config_name(key));
+    const char *text = t->config != nullptr ? config_listener_text(t->config, listener, key)
+                                            : t->client.find(t->client.settings, config_name(key));
     for (int i = 0; i < TLS_PROVIDED_COUNT; i++)
-        if (PROVIDED[i].key == key && t->provided[i] != NULL)
+        if (PROVIDED[i].key == key && t->provided[i] != nullptr)
             text = t->provided[i];
-    return text != NULL && *text != '\0' ? text : NULL;
+    return text != nullptr && *text != '\0' ? text : nullptr;
 }
 
 static const char *text_of(const struct tls *t, enum config_key key)
@@ -53,11 +53,11 @@ int tls_provided_read(struct tls *t)
         const char *was = value_of(t, listener, PROVIDED[i].key);
         char *now;
         const char *error = config_listener_text_now(t->config, listener, PROVIDED[i].key, &now);
-        if (error != NULL)
+        if (error != nullptr)
             err = tls_refuse(t, PROVIDED[i].key, error, "a value from its config provider");
-        if (now == NULL)
+        if (now == nullptr)
             continue;
-        if (strcmp(now, was != NULL ? was : "") != 0)
+        if (strcmp(now, was != nullptr ? was : "") != 0)
             (PROVIDED[i].own ? t->taken.own : t->taken.trust)->size = -1;
         free(t->provided[i]);
         t->provided[i] = now;
@@ -95,14 +95,15 @@ static const char *key_file_read(const struct tls *t, struct tls_pack *pack, con
 {
     const char *path = shown_of(t, CONFIG_SSL_KEY_FILE);
     struct tls_pack other = {0};
-    const char *error = path != NULL ? tls_pack_from_file(&other, path, NULL, password) : NULL;
-    if (other.key != NULL) {
+    const char *error =
+        path != nullptr ? tls_pack_from_file(&other, path, nullptr, password) : nullptr;
+    if (other.key != nullptr) {
         EVP_PKEY_free(pack->key);
         pack->key = other.key;
-        other.key = NULL;
+        other.key = nullptr;
     }
     tls_pack_deinit(&other);
-    return error == NULL && path != NULL && pack->key == NULL ? "it has no key" : error;
+    return error == nullptr && path != nullptr && pack->key == nullptr ? "it has no key" : error;
 }
 
 /* Loads this side's certificate, its chain and its key. */
@@ -112,11 +113,11 @@ static int show(struct tls *t, SSL_CTX *context)
     enum config_key key = CONFIG_SSL_KEYSTORE;
     const char *path = shown_of(t, key), *chain = shown_of(t, CONFIG_SSL_CHAIN);
     const char *password = shown_of(t, CONFIG_SSL_KEY_PASSWORD);
-    const char *error = NULL;
-    if (chain != NULL) {
+    const char *error = nullptr;
+    if (chain != nullptr) {
         key = CONFIG_SSL_CHAIN;
         error = tls_pack_from_text(&pack, chain, shown_of(t, CONFIG_SSL_KEY), password);
-    } else if (path != NULL) {
+    } else if (path != nullptr) {
         const char *of_store = shown_of(t, CONFIG_SSL_KEYSTORE_PASSWORD);
         error = tls_pack_from_file(&pack, path, of_store, password ? password : of_store);
     } else if (t->connects && !t->nodes) {
@@ -126,33 +127,34 @@ static int show(struct tls *t, SSL_CTX *context)
     }
     /* On a node, one listener may have a whole keystore while the others have two files. A client's
      * key file comes first, as in librdkafka. */
-    if (error == NULL && (pack.key == NULL || (t->config == NULL && chain == NULL)) &&
-        (error = key_file_read(t, &pack, password)) != NULL) {
+    if (error == nullptr && (pack.key == nullptr || (t->config == nullptr && chain == nullptr)) &&
+        (error = key_file_read(t, &pack, password)) != nullptr) {
         tls_pack_deinit(&pack);
         return tls_refuse(t, CONFIG_SSL_KEY_FILE, error, "a PEM file with the certificate's key");
     }
-    if (error == NULL && (pack.key == NULL || pack.count == 0))
-        error = pack.key == NULL ? "it has no key" : "it has no certificate";
-    if (error == NULL && (SSL_CTX_use_certificate(context, pack.certificates[0]) != 1 ||
-                          SSL_CTX_use_PrivateKey(context, pack.key) != 1))
+    if (error == nullptr && (pack.key == nullptr || pack.count == 0))
+        error = pack.key == nullptr ? "it has no key" : "it has no certificate";
+    if (error == nullptr && (SSL_CTX_use_certificate(context, pack.certificates[0]) != 1 ||
+                             SSL_CTX_use_PrivateKey(context, pack.key) != 1))
         error = "the certificate does not belong to the key";
-    for (int i = 1; error == NULL && i < pack.count; i++)
+    for (int i = 1; error == nullptr && i < pack.count; i++)
         if (SSL_CTX_add1_chain_cert(context, pack.certificates[i]) != 1)
             error = "the certificate chain is not valid";
     tls_pack_deinit(&pack);
-    return error == NULL ? 0
-                         : tls_refuse(t, key, error,
-                                      "a PEM or PKCS12 file with the certificate, its chain and "
-                                      "its key; or the key in ssl.key.location");
+    return error == nullptr ? 0
+                            : tls_refuse(t, key, error,
+                                         "a PEM or PKCS12 file with the certificate, its chain and "
+                                         "its key; or the key in ssl.key.location");
 }
 
 static int show_again(SSL_CTX *context, SSL_CTX *former)
 {
-    STACK_OF(X509) *chain = NULL;
+    STACK_OF(X509) *chain = nullptr;
     X509 *own = SSL_CTX_get0_certificate(former);
     SSL_CTX_get0_chain_certs(former, &chain);
     EVP_PKEY *key = SSL_CTX_get0_privatekey(former);
-    return own == NULL || SSL_CTX_use_cert_and_key(context, own, key, chain, 1) == 1 ? 0 : -EINVAL;
+    return own == nullptr || SSL_CTX_use_cert_and_key(context, own, key, chain, 1) == 1 ? 0
+                                                                                        : -EINVAL;
 }
 
 /* Loads the certificates that this side trusts. */
@@ -160,23 +162,24 @@ static int believe(struct tls *t, SSL_CTX *context)
 {
     struct tls_pack pack = {0};
     const char *path = text_of(t, CONFIG_SSL_TRUSTSTORE), *given = text_of(t, CONFIG_SSL_TRUSTED);
-    const char *error = NULL;
+    const char *error = nullptr;
     struct stat found;
-    if (t->config == NULL && given == NULL && path != NULL && stat(path, &found) == 0 &&
+    if (t->config == nullptr && given == nullptr && path != nullptr && stat(path, &found) == 0 &&
         S_ISDIR(found.st_mode) && SSL_CTX_load_verify_dir(context, path) == 1)
         return 0; /* a client may name a folder, as in librdkafka */
-    if (given != NULL)
-        error = tls_pack_from_text(&pack, given, NULL, NULL);
-    else if (path != NULL)
-        error = tls_pack_from_file(&pack, path, text_of(t, CONFIG_SSL_TRUSTSTORE_PASSWORD), NULL);
+    if (given != nullptr)
+        error = tls_pack_from_text(&pack, given, nullptr, nullptr);
+    else if (path != nullptr)
+        error =
+            tls_pack_from_file(&pack, path, text_of(t, CONFIG_SSL_TRUSTSTORE_PASSWORD), nullptr);
     else if (t->nodes)
         error = "it is not set, and the system's certificate authorities must not decide which "
                 "nodes are trusted";
     else if (SSL_CTX_set_default_verify_paths(context) != 1)
         error = "the system has no certificates";
-    if (error == NULL && (given != NULL || path != NULL) && pack.count == 0)
+    if (error == nullptr && (given != nullptr || path != nullptr) && pack.count == 0)
         error = "it has no certificate";
-    for (int i = 0; error == NULL && i < pack.count; i++)
+    for (int i = 0; error == nullptr && i < pack.count; i++)
         if (X509_STORE_add_cert(SSL_CTX_get_cert_store(context), pack.certificates[i]) != 1 ||
             (!t->connects && SSL_CTX_add_client_CA(context, pack.certificates[i]) != 1))
             error = "a certificate is not valid";
@@ -184,17 +187,18 @@ static int believe(struct tls *t, SSL_CTX *context)
     if (pack.count > 0)
         X509_STORE_set_flags(SSL_CTX_get_cert_store(context), X509_V_FLAG_PARTIAL_CHAIN);
     tls_pack_deinit(&pack);
-    return error == NULL ? 0
-                         : tls_refuse(t, given != NULL ? CONFIG_SSL_TRUSTED : CONFIG_SSL_TRUSTSTORE,
-                                      error, "a PEM or PKCS12 file with the certificates to trust");
+    return error == nullptr
+               ? 0
+               : tls_refuse(t, given != nullptr ? CONFIG_SSL_TRUSTED : CONFIG_SSL_TRUSTSTORE, error,
+                            "a PEM or PKCS12 file with the certificates to trust");
 }
 
 /* Call it after believe(). */
 static int revoke_listed(struct tls *t, SSL_CTX *context)
 {
     const char *path = text_of(t, CONFIG_SSL_REVOKED);
-    const char *error = path ? tls_revoked_read(SSL_CTX_get_cert_store(context), path) : NULL;
-    return error == NULL
+    const char *error = path ? tls_revoked_read(SSL_CTX_get_cert_store(context), path) : nullptr;
+    return error == nullptr
                ? 0
                : tls_refuse(t, CONFIG_SSL_REVOKED, error,
                             "a file with revocation lists: several in PEM, or one in DER");
@@ -225,9 +229,9 @@ static int read_client_auth(struct tls *t)
                 : text_of(t, CONFIG_SSL_CLIENT_AUTH);
     if (t->nodes)
         t->verify_mode = SSL_VERIFY_PEER | (t->optional ? 0 : SSL_VERIFY_FAIL_IF_NO_PEER_CERT);
-    else if (t->connects || (wanted != NULL && strcasecmp(wanted, "requested") == 0))
+    else if (t->connects || (wanted != nullptr && strcasecmp(wanted, "requested") == 0))
         t->verify_mode = SSL_VERIFY_PEER;
-    else if (wanted == NULL || strcasecmp(wanted, "none") == 0)
+    else if (wanted == nullptr || strcasecmp(wanted, "none") == 0)
         t->verify_mode = SSL_VERIFY_NONE;
     else if (strcasecmp(wanted, "required") == 0)
         t->verify_mode = SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
@@ -245,14 +249,14 @@ static void ask_for_certificates(const struct tls *t, SSL_CTX *context)
     else if (t->verify_mode == SSL_VERIFY_NONE && t->meets_nodes) /* only nodes show one */
         SSL_CTX_set_verify(context, SSL_VERIFY_PEER, believe_all);
     else
-        SSL_CTX_set_verify(context, t->verify_mode, NULL);
+        SSL_CTX_set_verify(context, t->verify_mode, nullptr);
 }
 
 static int allow_versions(struct tls *t, SSL_CTX *context)
 {
     const char *list = text_of(t, CONFIG_SSL_PROTOCOLS);
-    bool two = list == NULL || strstr(list, "1.2") != NULL;
-    bool three = list == NULL || strstr(list, "1.3") != NULL;
+    bool two = list == nullptr || strstr(list, "1.2") != nullptr;
+    bool three = list == nullptr || strstr(list, "1.3") != nullptr;
     if (!two && !three)
         return tls_refuse(t, CONFIG_SSL_PROTOCOLS, list, "TLSv1.2,TLSv1.3 or one of them");
     SSL_CTX_set_min_proto_version(context, two ? TLS1_2_VERSION : TLS1_3_VERSION);
@@ -264,12 +268,13 @@ static int allow_versions(struct tls *t, SSL_CTX *context)
 static int allow_ciphers(struct tls *t, SSL_CTX *context)
 {
     const char *suites = text_of(t, CONFIG_SSL_CIPHERS);
-    if (suites == NULL)
+    if (suites == nullptr)
         tls_ciphers_prefer_fast(context);
     /* librdkafka takes a list in OpenSSL's form, which only limits TLS 1.2. */
-    bool of_openssl = suites != NULL && t->config == NULL && strstr(suites, "TLS_") == NULL;
-    if (suites == NULL || (of_openssl ? SSL_CTX_set_cipher_list(context, suites) == 1
-                                      : tls_ciphers_set(context, suites)))
+    bool of_openssl =
+        suites != nullptr && t->config == nullptr && strstr(suites, "TLS_") == nullptr;
+    if (suites == nullptr || (of_openssl ? SSL_CTX_set_cipher_list(context, suites) == 1
+                                         : tls_ciphers_set(context, suites)))
         return 0;
     return tls_refuse(
         t, CONFIG_SSL_CIPHERS, suites,
@@ -283,7 +288,7 @@ static SSL_TICKET_RETURN ticket_judge(SSL *ssl, SSL_SESSION *session, const unsi
 {
     (void)ssl, (void)key, (void)key_size, (void)arg;
     bool good = status == SSL_TICKET_SUCCESS || status == SSL_TICKET_SUCCESS_RENEW;
-    if (!good || SSL_SESSION_get0_peer(session) != NULL)
+    if (!good || SSL_SESSION_get0_peer(session) != nullptr)
         return SSL_TICKET_RETURN_IGNORE_RENEW;
     return status == SSL_TICKET_SUCCESS ? SSL_TICKET_RETURN_USE : SSL_TICKET_RETURN_USE_RENEW;
 }
@@ -291,7 +296,7 @@ static SSL_TICKET_RETURN ticket_judge(SSL *ssl, SSL_SESSION *session, const unsi
 SSL_CTX *tls_context_new(struct tls *t, SSL_CTX *shown)
 {
     SSL_CTX *context = SSL_CTX_new(t->connects ? TLS_client_method() : TLS_server_method());
-    CHECK(context != NULL);
+    CHECK(context != nullptr);
     /* An end of the connection without a TLS message is accepted. Frames have lengths, so missing
      * data is noticed. */
     SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION |
@@ -302,15 +307,15 @@ SSL_CTX *tls_context_new(struct tls *t, SSL_CTX *shown)
                                   SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
     SSL_CTX_set_session_id_context(context, (const unsigned char *)"millrace", 8);
     SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF); /* only tickets resume */
-    SSL_CTX_set_session_ticket_cb(context, NULL, ticket_judge, NULL);
+    SSL_CTX_set_session_ticket_cb(context, nullptr, ticket_judge, nullptr);
     tls_node_config_set(context, t->config);
     ask_for_certificates(t, context);
     if (allow_versions(t, context) == 0 && allow_ciphers(t, context) == 0 &&
-        (shown != NULL ? show_again(context, shown) : show(t, context)) == 0 &&
+        (shown != nullptr ? show_again(context, shown) : show(t, context)) == 0 &&
         believe(t, context) == 0 && revoke_listed(t, context) == 0)
         return context;
     SSL_CTX_free(context);
-    return NULL;
+    return nullptr;
 }
 
 static struct tls_conn *conn_new(struct tls *t, int fd)
@@ -362,11 +367,11 @@ SSL *tls_connect_ssl(struct tls *t, int fd, const char *host)
 static int start(struct tls *t, struct tls **out)
 {
     mutex_init(&t->lock);
-    t->check_host = !t->nodes && text_of(t, CONFIG_SSL_HOST_CHECK) != NULL;
+    t->check_host = !t->nodes && text_of(t, CONFIG_SSL_HOST_CHECK) != nullptr;
     t->taken = tls_stamps_read(t);
     bool good = read_client_auth(t) == 0 && (!t->nodes || tls_node_names_check(t) == 0) &&
-                (t->context = tls_context_new(t, NULL)) != NULL;
-    *out = good ? t : NULL;
+                (t->context = tls_context_new(t, nullptr)) != nullptr;
+    *out = good ? t : nullptr;
     if (good) {
         if (t->nodes && !t->connects && !t->optional) /* once for each node */
             tls_node_own_check(t->context);
@@ -381,12 +386,12 @@ static int start(struct tls *t, struct tls **out)
 int tls_new(const struct config *c, const struct listener_address *listener, struct tls **out)
 {
     struct tls *t = mem_zalloc(sizeof(*t));
-    const struct listener_address *l = listener != NULL ? listener : config_inter_broker(c);
+    const struct listener_address *l = listener != nullptr ? listener : config_inter_broker(c);
     bool sasl = l->security_protocol == SECURITY_SASL_SSL;
     *t = (struct tls){.config = c,
                       .listener = l->name,
-                      .shows = sasl && listener == NULL ? c->controller.name : l->name,
-                      .connects = listener == NULL,
+                      .shows = sasl && listener == nullptr ? c->controller.name : l->name,
+                      .connects = listener == nullptr,
                       .sasl = sasl,
                       .meets_nodes = l != &c->http && l != &c->metrics && l != &c->registry &&
                                      c->controller.security_protocol == SECURITY_SSL};
@@ -413,14 +418,15 @@ const char *tls_new_for_client(struct tls_client client, struct tls **out, struc
                       .check_host = client.checks_host,
                       .verify_mode = client.verifies ? SSL_VERIFY_PEER : SSL_VERIFY_NONE};
     mutex_init(&t->lock);
-    t->context = tls_context_new(t, NULL);
-    *out = t->context != NULL ? t : NULL;
-    if (*out != NULL)
-        return NULL;
+    t->context = tls_context_new(t, nullptr);
+    *out = t->context != nullptr ? t : nullptr;
+    if (*out != nullptr)
+        return nullptr;
     const char *key = config_name(t->fault.key);
-    const char *path = strstr(key, ".location") != NULL ? client.find(client.settings, key) : NULL;
+    const char *path =
+        strstr(key, ".location") != nullptr ? client.find(client.settings, key) : nullptr;
     /* By mistake, a path may hold the key itself, or the next setting with a password. */
-    if (path != NULL && strpbrk(path, "=\n") == NULL && strstr(path, "-----") == NULL)
+    if (path != nullptr && strpbrk(path, "=\n") == nullptr && strstr(path, "-----") == nullptr)
         buffer_printf(why, "%s=%s: %s", key, path, t->fault.reason);
     else
         buffer_printf(why, "%s: %s. It takes %s", key, t->fault.reason, t->fault.right);
@@ -435,7 +441,7 @@ bool tls_is_optional(const struct tls *t)
 
 void tls_context_free(struct tls *t)
 {
-    if (t == NULL)
+    if (t == nullptr)
         return;
     if (t->watched)
         tls_renew_stop(t);

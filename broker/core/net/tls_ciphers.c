@@ -15,7 +15,7 @@ bool tls_ciphers_set(SSL_CTX *context, const char *suites)
     while (known && names_next(&rest, &suite)) {
         char *name = slice_to_text(suite);
         const char *own = OPENSSL_cipher_name(name);
-        bool is_newer = strncmp(name, "TLS_", 4) == 0 && strstr(name, "_WITH_") == NULL;
+        bool is_newer = strncmp(name, "TLS_", 4) == 0 && strstr(name, "_WITH_") == nullptr;
         struct buffer *list = is_newer ? &newer : &older;
         known = strcmp(own, "(NONE)") != 0;
         buffer_printf(list, "%s%s", list->size > 0 ? ":" : "", own);

@@ -24,7 +24,7 @@ struct tls_conn *tls_conn_new(SSL_CTX *context, int fd)
 {
     struct tls_conn *c = mem_zalloc(sizeof(*c));
     c->ssl = SSL_new(context);
-    CHECK(c->ssl != NULL && SSL_set_fd(c->ssl, fd) == 1);
+    CHECK(c->ssl != nullptr && SSL_set_fd(c->ssl, fd) == 1);
     return c;
 }
 
@@ -56,7 +56,7 @@ static int refuse_host(int good, X509_STORE_CTX *check)
 void tls_conn_call(struct tls_conn *c, const char *host, bool check_host)
 {
     SSL_set_connect_state(c->ssl);
-    if (host == NULL)
+    if (host == nullptr)
         return;
     if (!is_numeric(host))
         SSL_set_tlsext_host_name(c->ssl, host);
@@ -73,7 +73,7 @@ SSL *tls_conn_share(struct tls_conn *c)
 
 void tls_conn_free(struct tls_conn *c)
 {
-    if (c == NULL)
+    if (c == nullptr)
         return;
     ERR_clear_error();
     if (c->error[0] == '\0' && SSL_is_init_finished(c->ssl))
@@ -103,7 +103,7 @@ static ssize_t refused(struct tls_conn *c, int waiting_errno)
                               ? TLS_NO_NODE
                               : X509_verify_cert_error_string(check);
         const char *reason = ERR_reason_error_string(ERR_peek_error());
-        snprintf(c->error, sizeof(c->error), "TLS: %s%s%s", reason != NULL ? reason : "failed",
+        snprintf(c->error, sizeof(c->error), "TLS: %s%s%s", reason != nullptr ? reason : "failed",
                  check != X509_V_OK ? ": " : "", check != X509_V_OK ? why : "");
     }
     int err = errno;
@@ -129,19 +129,19 @@ bool tls_is_open(const struct tls_conn *c)
 static X509 *certificate_of(const struct tls_conn *c)
 {
     bool trusted = tls_is_open(c) && SSL_get_verify_result(c->ssl) == X509_V_OK;
-    return trusted ? SSL_get0_peer_certificate(c->ssl) : NULL;
+    return trusted ? SSL_get0_peer_certificate(c->ssl) : nullptr;
 }
 
 int32_t tls_conn_node(const struct tls_conn *c)
 {
     X509 *certificate = certificate_of(c);
-    return certificate != NULL ? tls_node_of(SSL_get_SSL_CTX(c->ssl), certificate) : -1;
+    return certificate != nullptr ? tls_node_of(SSL_get_SSL_CTX(c->ssl), certificate) : -1;
 }
 
 int32_t tls_conn_node_by(const struct tls_conn *c, const SSL_CTX *nodes)
 {
     X509 *certificate = SSL_get0_peer_certificate(c->ssl);
-    if (certificate == NULL)
+    if (certificate == nullptr)
         return -1;
     /* A broker shows the certificate of its CONTROLLER port, or its own for this listener. */
     int32_t id = tls_node_of(nodes, certificate);
@@ -150,7 +150,7 @@ int32_t tls_conn_node_by(const struct tls_conn *c, const SSL_CTX *nodes)
         return -1;
     X509_STORE *trusted = SSL_CTX_get_cert_store(nodes);
     X509_STORE_CTX *check = X509_STORE_CTX_new();
-    CHECK(check != NULL);
+    CHECK(check != nullptr);
     bool good =
         X509_STORE_CTX_init(check, trusted, certificate, SSL_get_peer_cert_chain(c->ssl)) == 1 &&
         X509_STORE_CTX_set_default(check, "ssl_client") == 1 && X509_verify_cert(check) == 1;
@@ -161,23 +161,23 @@ int32_t tls_conn_node_by(const struct tls_conn *c, const SSL_CTX *nodes)
 
 bool tls_conn_is_revoked_by(const struct tls_conn *c, const SSL_CTX *newest)
 {
-    return SSL_get_SSL_CTX(c->ssl) != newest && certificate_of(c) != NULL &&
+    return SSL_get_SSL_CTX(c->ssl) != newest && certificate_of(c) != nullptr &&
            tls_revoked_any(SSL_CTX_get_cert_store(newest), SSL_get0_verified_chain(c->ssl));
 }
 
 bool tls_conn_has_expired(const struct tls_conn *c, int64_t wall_ms)
 {
-    X509 *certificate = c->asks ? certificate_of(c) : NULL;
-    return certificate != NULL &&
+    X509 *certificate = c->asks ? certificate_of(c) : nullptr;
+    return certificate != nullptr &&
            ASN1_TIME_cmp_time_t(X509_get0_notAfter(certificate), (time_t)(wall_ms / 1000)) == -1;
 }
 
 bool tls_conn_subject(const struct tls_conn *c, struct buffer *out)
 {
-    X509 *certificate = c->asks ? certificate_of(c) : NULL;
-    if (certificate != NULL)
+    X509 *certificate = c->asks ? certificate_of(c) : nullptr;
+    if (certificate != nullptr)
         tls_subject_text(X509_get_subject_name(certificate), out);
-    return certificate != NULL;
+    return certificate != nullptr;
 }
 
 void tls_node_subject(const struct tls_conn *c, struct buffer *out)
@@ -187,7 +187,7 @@ void tls_node_subject(const struct tls_conn *c, struct buffer *out)
 
 struct tls_socket *tls_conn_socket(struct tls_conn *c)
 {
-    if (c->socket == NULL)
+    if (c->socket == nullptr)
         c->socket = tls_socket_attach(c->ssl);
     return c->socket;
 }
@@ -220,7 +220,7 @@ ssize_t tls_recv(struct tls_conn *c, void *out, size_t size)
 
 bool tls_pending(const struct tls_conn *c)
 {
-    return SSL_pending(c->ssl) > 0 || (c->socket != NULL && tls_socket_has_more(c->socket));
+    return SSL_pending(c->ssl) > 0 || (c->socket != nullptr && tls_socket_has_more(c->socket));
 }
 
 bool tls_kernel_sends(const struct tls_conn *c)
@@ -232,12 +232,12 @@ ssize_t tls_write(struct tls_conn *c, struct evbuffer *bytes)
 {
     struct tls_socket *s = tls_conn_socket(c);
     errors_clear();
-    if (s != NULL)
+    if (s != nullptr)
         return tls_socket_encrypt(s, c->ssl, bytes) ? tls_socket_send(s, bytes)
                                                     : refused(c, EINPROGRESS);
     size_t size = MIN(evbuffer_get_length(bytes), (size_t)RECORD_BYTES), taken = 0;
     const unsigned char *data = evbuffer_pullup(bytes, (ev_ssize_t)size);
-    CHECK(data != NULL && size > 0);
+    CHECK(data != nullptr && size > 0);
     if (SSL_write_ex(c->ssl, data, size, &taken) != 1)
         return refused(c, EINPROGRESS);
     evbuffer_drain(bytes, taken);
@@ -246,5 +246,5 @@ ssize_t tls_write(struct tls_conn *c, struct evbuffer *bytes)
 
 const char *tls_conn_error(const struct tls_conn *c)
 {
-    return c != NULL ? c->error : strerror(EPROTO);
+    return c != nullptr ? c->error : strerror(EPROTO);
 }

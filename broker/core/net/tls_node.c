@@ -72,17 +72,17 @@ static bool pattern_read(struct slice entry, struct pattern *p)
 {
     const uint8_t *end = entry.data + entry.size, *at = memchr(entry.data, '@', entry.size);
     const uint8_t *mark = memmem(entry.data, entry.size, ID_MARK, strlen(ID_MARK));
-    p->id = at != NULL ? number_of(slice_of(entry.data, (size_t)(at - entry.data))) : -1;
+    p->id = at != nullptr ? number_of(slice_of(entry.data, (size_t)(at - entry.data))) : -1;
     if (p->id >= 0) {
         p->before = slice_of(at + 1, (size_t)(end - at - 1));
         p->after = SLICE("");
-        return mark == NULL && p->before.size > 0;
+        return mark == nullptr && p->before.size > 0;
     }
-    if (mark == NULL)
+    if (mark == nullptr)
         return false;
     p->before = slice_of(entry.data, (size_t)(mark - entry.data));
     p->after = slice_of(mark + strlen(ID_MARK), (size_t)(end - mark) - strlen(ID_MARK));
-    return memchr(p->after.data, '{', p->after.size) == NULL;
+    return memchr(p->after.data, '{', p->after.size) == nullptr;
 }
 
 static bool has_at(struct slice name, size_t at, struct slice part, bool any_case)
@@ -127,7 +127,7 @@ static int32_t listed_id(const struct config *c, X509 *certificate)
     tls_subject_text(X509_get_subject_name(certificate), &subject);
     int32_t id = list_match(c, CONFIG_NODE_SUBJECTS, buffer_slice(&subject), -1);
     buffer_deinit(&subject);
-    GENERAL_NAMES *names = X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);
+    GENERAL_NAMES *names = X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr);
     for (int i = 0; i < sk_GENERAL_NAME_num(names); i++) {
         const GENERAL_NAME *name = sk_GENERAL_NAME_value(names, i);
         if (name->type == GEN_DNS)
@@ -146,7 +146,7 @@ int tls_node_names_check(struct tls *t)
         while (slice_next(&rest, separator_of(*key), &entry))
             if (entry.size > 0 &&
                 (!pattern_read(entry, &p) ||
-                 (*key == CONFIG_NODE_HOSTS && memchr(entry.data, ':', entry.size) != NULL)))
+                 (*key == CONFIG_NODE_HOSTS && memchr(entry.data, ':', entry.size) != nullptr)))
                 return tls_refuse(
                     t, *key, "an entry is not valid",
                     *key == CONFIG_NODE_HOSTS
@@ -162,7 +162,7 @@ static int32_t usual_id(const SSL_CTX *ours, const X509_NAME *subject)
 {
     const X509 *own = SSL_CTX_get0_certificate(ours);
     bool fits = X509_NAME_entry_count(subject) == 1 ||
-                (own != NULL && id_of(X509_get_subject_name(own)) >= 0 &&
+                (own != nullptr && id_of(X509_get_subject_name(own)) >= 0 &&
                  differ_only_in_cn(subject, X509_get_subject_name(own)));
     return fits ? id_of(subject) : -1;
 }
@@ -175,8 +175,8 @@ void tls_node_config_set(SSL_CTX *ours, const struct config *c)
 int32_t tls_node_of(const SSL_CTX *ours, X509 *certificate)
 {
     const struct config *c = SSL_CTX_get_ex_data(ours, 0);
-    bool listed =
-        config_text(c, CONFIG_NODE_SUBJECTS) != NULL || config_text(c, CONFIG_NODE_HOSTS) != NULL;
+    bool listed = config_text(c, CONFIG_NODE_SUBJECTS) != nullptr ||
+                  config_text(c, CONFIG_NODE_HOSTS) != nullptr;
     int32_t id =
         listed ? listed_id(c, certificate) : usual_id(ours, X509_get_subject_name(certificate));
     bool good = id >= 0 && X509_check_purpose(certificate, X509_PURPOSE_SSL_SERVER, 0) == 1 &&

@@ -18,10 +18,10 @@ static const char UNREADABLE[] = "it cannot be read, or the password is wrong";
 static int password_give(char *out, int size, int writing, void *password)
 {
     (void)writing;
-    int given = password != NULL ? (int)strlen(password) : 0;
+    int given = password != nullptr ? (int)strlen(password) : 0;
     if (given > size)
         return -1;
-    memcpy(out, password != NULL ? password : "", (size_t)given);
+    memcpy(out, password != nullptr ? password : "", (size_t)given);
     return given;
 }
 
@@ -45,7 +45,7 @@ static bool certificates_read(struct tls_pack *p, struct slice pem)
     BIO *in = BIO_new_mem_buf(pem.data, (int)pem.size);
     X509 *certificate;
     bool room = true;
-    while (room && (certificate = PEM_read_bio_X509(in, NULL, NULL, NULL)) != NULL)
+    while (room && (certificate = PEM_read_bio_X509(in, nullptr, nullptr, nullptr)) != nullptr)
         room = add(p, certificate);
     bool ended = ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE;
     if (ended)
@@ -57,21 +57,21 @@ static bool certificates_read(struct tls_pack *p, struct slice pem)
 static void key_read(struct tls_pack *p, struct slice pem, const char *password)
 {
     BIO *in = BIO_new_mem_buf(pem.data, (int)pem.size);
-    p->key = PEM_read_bio_PrivateKey(in, NULL, password_give, (void *)(uintptr_t)password);
+    p->key = PEM_read_bio_PrivateKey(in, nullptr, password_give, (void *)(uintptr_t)password);
     BIO_free(in);
 }
 
 /* PKCS12 keeps the key's certificate apart from the others. It is added first. */
 static bool store_parse(struct tls_pack *p, PKCS12 *store, const char *password)
 {
-    X509 *own = NULL;
-    STACK_OF(X509) *others = NULL;
-    if (store != NULL && PKCS12_mac_present(store) == 0)
-        password = NULL; /* it has no protection, and Java then ignores a password */
-    bool good = store != NULL && PKCS12_parse(store, password, &p->key, &own, &others) == 1;
-    if (own != NULL)
+    X509 *own = nullptr;
+    STACK_OF(X509) *others = nullptr;
+    if (store != nullptr && PKCS12_mac_present(store) == 0)
+        password = nullptr; /* it has no protection, and Java then ignores a password */
+    bool good = store != nullptr && PKCS12_parse(store, password, &p->key, &own, &others) == 1;
+    if (own != nullptr)
         good = add(p, own) && good;
-    while (others != NULL && sk_X509_num(others) > 0)
+    while (others != nullptr && sk_X509_num(others) > 0)
         good = add(p, sk_X509_shift(others)) && good;
     sk_X509_free(others);
     return good;
@@ -80,11 +80,11 @@ static bool store_parse(struct tls_pack *p, PKCS12 *store, const char *password)
 /* Moves the key to OpenSSL's usual library context. The other context ends with its providers. */
 static bool key_move(struct tls_pack *p)
 {
-    unsigned char *bytes = NULL;
-    int size = p->key != NULL ? i2d_PrivateKey(p->key, &bytes) : 0;
+    unsigned char *bytes = nullptr;
+    int size = p->key != nullptr ? i2d_PrivateKey(p->key, &bytes) : 0;
     const unsigned char *at = bytes;
-    EVP_PKEY *key = size > 0 ? d2i_AutoPrivateKey(NULL, &at, size) : NULL;
-    bool good = p->key == NULL || key != NULL;
+    EVP_PKEY *key = size > 0 ? d2i_AutoPrivateKey(nullptr, &at, size) : nullptr;
+    bool good = p->key == nullptr || key != nullptr;
     OPENSSL_clear_free(bytes, (size_t)MAX(size, 0));
     EVP_PKEY_free(p->key);
     p->key = key;
@@ -95,13 +95,13 @@ static bool certificates_move(struct tls_pack *p)
 {
     bool good = true;
     for (int i = 0; i < p->count; i++) {
-        unsigned char *bytes = NULL;
+        unsigned char *bytes = nullptr;
         int size = i2d_X509(p->certificates[i], &bytes);
         const unsigned char *at = bytes;
         X509_free(p->certificates[i]);
-        p->certificates[i] = size > 0 ? d2i_X509(NULL, &at, size) : NULL;
+        p->certificates[i] = size > 0 ? d2i_X509(nullptr, &at, size) : nullptr;
         OPENSSL_free(bytes);
-        good = good && p->certificates[i] != NULL;
+        good = good && p->certificates[i] != nullptr;
     }
     return good;
 }
@@ -114,20 +114,20 @@ static const char *old_store_read(struct tls_pack *p, struct slice bytes, const 
                                   "-legacy -nodes -in OLD -out NEW.pem";
     OSSL_LIB_CTX *library = OSSL_LIB_CTX_new();
     OSSL_PROVIDER *old = OSSL_PROVIDER_load(library, "legacy");
-    OSSL_PROVIDER *usual = old != NULL ? OSSL_PROVIDER_load(library, "default") : NULL;
-    const char *error = usual == NULL ? CONVERT : NULL;
-    if (error == NULL) {
+    OSSL_PROVIDER *usual = old != nullptr ? OSSL_PROVIDER_load(library, "default") : nullptr;
+    const char *error = usual == nullptr ? CONVERT : nullptr;
+    if (error == nullptr) {
         BIO *in = BIO_new_mem_buf(bytes.data, (int)bytes.size);
-        PKCS12 *store = PKCS12_init_ex(NID_pkcs7_data, library, NULL);
-        bool good = d2i_PKCS12_bio(in, &store) != NULL && store_parse(p, store, password);
+        PKCS12 *store = PKCS12_init_ex(NID_pkcs7_data, library, nullptr);
+        bool good = d2i_PKCS12_bio(in, &store) != nullptr && store_parse(p, store, password);
         good = key_move(p) && certificates_move(p) && good;
-        error = good ? NULL : UNREADABLE;
+        error = good ? nullptr : UNREADABLE;
         PKCS12_free(store);
         BIO_free(in);
     }
-    if (usual != NULL)
+    if (usual != nullptr)
         OSSL_PROVIDER_unload(usual);
-    if (old != NULL)
+    if (old != nullptr)
         OSSL_PROVIDER_unload(old);
     OSSL_LIB_CTX_free(library);
     return error;
@@ -136,16 +136,16 @@ static const char *old_store_read(struct tls_pack *p, struct slice bytes, const 
 static const char *store_read(struct tls_pack *p, struct slice bytes, const char *password)
 {
     BIO *in = BIO_new_mem_buf(bytes.data, (int)bytes.size);
-    PKCS12 *store = d2i_PKCS12_bio(in, NULL);
+    PKCS12 *store = d2i_PKCS12_bio(in, nullptr);
     bool good = store_parse(p, store, password);
-    bool known = store != NULL;
+    bool known = store != nullptr;
     PKCS12_free(store);
     BIO_free(in);
     if (!known)
         return "it is neither PEM nor PKCS12; a certificate in DER becomes PEM with openssl x509 "
                "-inform der -in OLD -out NEW.pem";
     if (good || ERR_GET_REASON(ERR_peek_last_error()) != ERR_R_UNSUPPORTED)
-        return good ? NULL : UNREADABLE;
+        return good ? nullptr : UNREADABLE;
     ERR_clear_error();
     tls_pack_deinit(p);
     return old_store_read(p, bytes, password);
@@ -176,7 +176,7 @@ static void pem_lines(struct slice text, struct buffer *out)
 /* The key's own certificate may stand behind those of its authorities. */
 static void own_first(struct tls_pack *p)
 {
-    for (int i = 0; p->key != NULL && i < p->count; i++) {
+    for (int i = 0; p->key != nullptr && i < p->count; i++) {
         X509 *own = p->certificates[i];
         if (X509_check_private_key(own, p->key) != 1)
             continue;
@@ -191,13 +191,13 @@ static const char *pem_read(struct tls_pack *p, struct slice bytes, const char *
 {
     if (!certificates_read(p, bytes))
         return "it is not in PEM format";
-    if (memmem(bytes.data, bytes.size, KEY_END, sizeof(KEY_END) - 1) == NULL)
-        return NULL;
+    if (memmem(bytes.data, bytes.size, KEY_END, sizeof(KEY_END) - 1) == nullptr)
+        return nullptr;
     key_read(p, bytes, key_password);
-    if (p->key == NULL)
+    if (p->key == nullptr)
         return "its key cannot be read, or the password is wrong";
     own_first(p);
-    return NULL;
+    return nullptr;
 }
 
 static const char *pack_read(struct tls_pack *p, struct slice bytes, const char *store_password,
@@ -210,7 +210,7 @@ static const char *pack_read(struct tls_pack *p, struct slice bytes, const char 
         return store_read(p, bytes, store_password);
     struct buffer lines;
     const char *error = tls_pem_decode(bytes, &lines);
-    if (error == NULL)
+    if (error == nullptr)
         error = pem_read(p, buffer_slice(&lines), key_password);
     text_wipe(&lines);
     return error;
@@ -221,7 +221,7 @@ const char *tls_pack_from_file(struct tls_pack *p, const char *path, const char 
 {
     struct buffer bytes;
     const char *error = text_file_bytes(path, &bytes);
-    if (error == NULL)
+    if (error == nullptr)
         error = pack_read(p, buffer_slice(&bytes), store_password, key_password);
     text_wipe(&bytes);
     return error;
@@ -232,7 +232,8 @@ const char *tls_pack_from_file(struct tls_pack *p, const char *path, const char 
 static char *lines_of(const char *text)
 {
     char *out = mem_strdup(text), *to = out;
-    bool in_mark = false, has_lines = strpbrk(text, "\r\n") != NULL || strstr(text, "\\n") != NULL;
+    bool in_mark = false,
+         has_lines = strpbrk(text, "\r\n") != nullptr || strstr(text, "\\n") != nullptr;
     for (const char *from = text; *from != '\0'; from++) {
         bool end = from[0] == '\\' && from[1] == 'n';
         if (strncmp(from, "-----", 5) == 0) {
@@ -253,7 +254,7 @@ const char *tls_pem_decode(struct slice bytes, struct buffer *out)
     struct buffer text;
     const char *error = text_decode(bytes, &text);
     *out = (struct buffer){0};
-    if (error != NULL)
+    if (error != nullptr)
         return error;
     char *lines = lines_of((const char *)text.data);
     buffer_reserve(out, 2 * text.size + 1); /* no copy of the key is left behind */
@@ -261,16 +262,16 @@ const char *tls_pem_decode(struct slice bytes, struct buffer *out)
     OPENSSL_cleanse(lines, strlen(lines));
     free(lines);
     text_wipe(&text);
-    return NULL;
+    return nullptr;
 }
 
 const char *tls_pack_from_text(struct tls_pack *p, const char *certificates, const char *key,
                                const char *key_password)
 {
-    char *lines = lines_of(certificates), *secret = lines_of(key != NULL ? key : "");
+    char *lines = lines_of(certificates), *secret = lines_of(key != nullptr ? key : "");
     const char *error =
-        certificates_read(p, slice_from_text(lines)) ? NULL : "it is not in PEM format";
-    if (error == NULL && key != NULL)
+        certificates_read(p, slice_from_text(lines)) ? nullptr : "it is not in PEM format";
+    if (error == nullptr && key != nullptr)
         key_read(p, slice_from_text(secret), key_password);
     OPENSSL_cleanse(secret, strlen(secret));
     free(secret);
@@ -294,25 +295,25 @@ const char *tls_pack_to_memory(const struct tls_pack *p, int *fd)
     if ((*fd = memfd_create("certificates", MFD_CLOEXEC)) < 0)
         return strerror(errno);
     BIO *out = BIO_new_fd(*fd, BIO_NOCLOSE);
-    bool done =
-        p->key == NULL || PEM_write_bio_PrivateKey(out, p->key, NULL, NULL, 0, NULL, NULL) == 1;
+    bool done = p->key == nullptr ||
+                PEM_write_bio_PrivateKey(out, p->key, nullptr, nullptr, 0, nullptr, nullptr) == 1;
     for (int i = 0; done && i < p->count; i++)
         done = PEM_write_bio_X509(out, p->certificates[i]) == 1;
     BIO_free(out);
-    return done ? NULL : "it cannot be copied";
+    return done ? nullptr : "it cannot be copied";
 }
 
 const char *tls_pack_authorities(const char *text, const char *path, const char *password, int *fd)
 {
     struct tls_pack pack = {0};
     *fd = -1;
-    if (text == NULL && path == NULL)
-        return NULL;
-    const char *error = text != NULL ? tls_pack_from_text(&pack, text, NULL, NULL)
-                                     : tls_pack_from_file(&pack, path, password, NULL);
+    if (text == nullptr && path == nullptr)
+        return nullptr;
+    const char *error = text != nullptr ? tls_pack_from_text(&pack, text, nullptr, nullptr)
+                                        : tls_pack_from_file(&pack, path, password, nullptr);
     EVP_PKEY_free(pack.key);
-    pack.key = NULL;
-    if (error == NULL)
+    pack.key = nullptr;
+    if (error == nullptr)
         error = tls_pack_to_memory(&pack, fd);
     tls_pack_deinit(&pack);
     ERR_clear_error();

@@ -25,11 +25,11 @@ static struct tls *all; /* guarded by all_lock */
 /* Checks a context's own certificate by the truststore of `judge`. */
 static int own_verify(SSL_CTX *context, SSL_CTX *judge, bool at_any_time)
 {
-    STACK_OF(X509) *chain = NULL;
+    STACK_OF(X509) *chain = nullptr;
     X509_STORE_CTX *check = X509_STORE_CTX_new();
     SSL_CTX_get0_chain_certs(context, &chain);
-    CHECK(check != NULL && X509_STORE_CTX_init(check, SSL_CTX_get_cert_store(judge),
-                                               SSL_CTX_get0_certificate(context), chain) == 1);
+    CHECK(check != nullptr && X509_STORE_CTX_init(check, SSL_CTX_get_cert_store(judge),
+                                                  SSL_CTX_get0_certificate(context), chain) == 1);
     if (at_any_time)
         X509_STORE_CTX_set_flags(check, X509_V_FLAG_NO_CHECK_TIME);
     int result = X509_verify_cert(check) == 1 ? X509_V_OK : X509_STORE_CTX_get_error(check);
@@ -52,7 +52,7 @@ static bool knows_own_authority(SSL_CTX *context)
 /* Returns true if the context's chain has the intermediate authority that signed `certificate`. */
 static bool shows_issuer(SSL_CTX *context, X509 *certificate)
 {
-    STACK_OF(X509) *chain = NULL;
+    STACK_OF(X509) *chain = nullptr;
     SSL_CTX_get0_chain_certs(context, &chain);
     for (int i = 0; i < sk_X509_num(chain); i++) {
         X509 *one = sk_X509_value(chain, i);
@@ -72,7 +72,7 @@ static const char *chain_flaw(SSL_CTX *former, SSL_CTX *next, bool same)
     if (same && knows_own_authority(former) && !knows_authority(former, next) &&
         !knows_own_authority(next))
         return "the chain no longer leads to a trusted authority";
-    return NULL;
+    return nullptr;
 }
 
 static int only_host_counts(int good, X509_STORE_CTX *check)
@@ -84,7 +84,7 @@ static int only_host_counts(int good, X509_STORE_CTX *check)
 static bool is_for_host(X509 *certificate, const char *host)
 {
     X509_STORE_CTX *check = X509_STORE_CTX_new();
-    bool can = check != NULL && X509_STORE_CTX_init(check, NULL, certificate, NULL) == 1 &&
+    bool can = check != nullptr && X509_STORE_CTX_init(check, nullptr, certificate, nullptr) == 1 &&
                tls_expect_host(X509_STORE_CTX_get0_param(check), host);
     if (can)
         X509_STORE_CTX_set_verify_cb(check, only_host_counts);
@@ -114,7 +114,7 @@ static bool shows_node(const struct tls *t)
     const char *own = tls_path(t, CONFIG_SSL_KEYSTORE);
     return c->controller.security_protocol == SECURITY_SSL &&
            (t->connects || t->nodes ||
-            (own != NULL && slice_equals_text(slice_from_text(of_node), own)));
+            (own != nullptr && slice_equals_text(slice_from_text(of_node), own)));
 }
 
 /* Returns why the new certificate would not work, or NULL. */
@@ -136,7 +136,7 @@ static const char *certificate_flaw(const struct tls *t, SSL_CTX *former, SSL_CT
     if (loses_host(t, was, own))
         return "the certificate is not for the host that clients connect to";
     int result = knows_own_authority(former) ? own_verify(next, next, false) : X509_V_OK;
-    return result == X509_V_OK ? NULL : X509_verify_cert_error_string(result);
+    return result == X509_V_OK ? nullptr : X509_verify_cert_error_string(result);
 }
 
 /* Other nodes get the same truststore, and would refuse this one. */
@@ -150,15 +150,15 @@ static bool forgets_nodes(const struct tls *t, SSL_CTX *former, SSL_CTX *next)
 /* Returns the new context, or NULL with t->fault. With `keeps`, it shows the former certificate. */
 static SSL_CTX *next_make(struct tls *t, SSL_CTX *former, bool keeps)
 {
-    SSL_CTX *next = tls_context_new(t, keeps ? former : NULL);
+    SSL_CTX *next = tls_context_new(t, keeps ? former : nullptr);
     X509 *was = SSL_CTX_get0_certificate(former);
-    if (next == NULL || was == NULL)
+    if (next == nullptr || was == nullptr)
         return next;
     bool same = X509_cmp(was, SSL_CTX_get0_certificate(next)) == 0;
-    const char *flaw = same ? NULL : certificate_flaw(t, former, next);
-    if (flaw == NULL)
+    const char *flaw = same ? nullptr : certificate_flaw(t, former, next);
+    if (flaw == nullptr)
         flaw = chain_flaw(former, next, same);
-    if (flaw != NULL)
+    if (flaw != nullptr)
         tls_refuse(t, CONFIG_SSL_KEYSTORE, flaw,
                    "a certificate that works wherever the one in use does; a restart takes any");
     else if (same && forgets_nodes(t, former, next))
@@ -167,7 +167,7 @@ static SSL_CTX *next_make(struct tls *t, SSL_CTX *former, bool keeps)
     else
         return next;
     SSL_CTX_free(next);
-    return NULL;
+    return nullptr;
 }
 
 /* --- Looking at the files --- */
@@ -175,7 +175,7 @@ static SSL_CTX *next_make(struct tls *t, SSL_CTX *former, bool keeps)
 static struct tls_stamp stamp_of(const char *path)
 {
     struct stat s;
-    if (path == NULL || stat(path, &s) != 0)
+    if (path == nullptr || stat(path, &s) != 0)
         return (struct tls_stamp){0};
     return (struct tls_stamp){(int64_t)s.st_ino, s.st_size, s.st_mtim.tv_sec, s.st_mtim.tv_nsec};
 }
@@ -193,27 +193,28 @@ static void look(struct tls *t)
     struct tls_stamps now = tls_stamps_read(t);
     struct tls_fault fault = tls_provided_read(t) != 0 ? t->fault : (struct tls_fault){0};
     mutex_lock(&t->lock);
-    SSL_CTX *former = t->context, *next = NULL; /* only this thread replaces it */
+    SSL_CTX *former = t->context, *next = nullptr; /* only this thread replaces it */
     mutex_unlock(&t->lock);
-    if (memcmp(&now, &t->taken, sizeof(now)) != 0 && (next = next_make(t, former, false)) == NULL)
+    if (memcmp(&now, &t->taken, sizeof(now)) != 0 &&
+        (next = next_make(t, former, false)) == nullptr)
         fault = t->fault;
-    if (next != NULL)
+    if (next != nullptr)
         t->taken = now;
     /* A bad certificate must not hold back a revocation. */
-    if (next == NULL && memcmp(now.trust, t->taken.trust, sizeof(now.trust)) != 0 &&
-        (next = next_make(t, former, true)) != NULL)
+    if (next == nullptr && memcmp(now.trust, t->taken.trust, sizeof(now.trust)) != 0 &&
+        (next = next_make(t, former, true)) != nullptr)
         memcpy(t->taken.trust, now.trust, sizeof(now.trust));
 
     mutex_lock(&t->lock);
     bool news = strcmp(fault.reason, t->refused.reason) != 0;
     t->refused = fault;
-    t->context = next != NULL ? next : former;
+    t->context = next != nullptr ? next : former;
     mutex_unlock(&t->lock);
     if (news && fault.reason[0] != '\0')
         tls_fault_log(t, &fault);
-    if (next != NULL && fault.reason[0] == '\0')
+    if (next != nullptr && fault.reason[0] == '\0')
         tls_renewal_log(t);
-    if (next != NULL)
+    if (next != nullptr)
         SSL_CTX_free(former); /* connections that use it have their own reference */
 }
 
@@ -244,7 +245,7 @@ void tls_renew_stop(struct tls *t)
     *at = t->next;
     mutex_unlock(&all_lock);
     rest_end(&t->rest);
-    pthread_join(t->watcher, NULL);
+    pthread_join(t->watcher, nullptr);
     rest_deinit(&t->rest);
 }
 
@@ -254,8 +255,8 @@ static void state_add(struct tls_state *s, struct tls *t)
 {
     struct tm end = {0};
     mutex_lock(&t->lock);
-    const X509 *own = t->connects ? NULL : SSL_CTX_get0_certificate(t->context);
-    if (own != NULL && ASN1_TIME_to_tm(X509_get0_notAfter(own), &end) == 1)
+    const X509 *own = t->connects ? nullptr : SSL_CTX_get0_certificate(t->context);
+    if (own != nullptr && ASN1_TIME_to_tm(X509_get0_notAfter(own), &end) == 1)
         s->expires_s = (int64_t)timegm(&end);
     if (t->refused.reason[0] != '\0')
         snprintf(s->refused, sizeof(s->refused), "%s: %s", config_name(t->refused.key),
@@ -267,7 +268,7 @@ int tls_states(const struct config *c, struct tls_state states[TLS_STATES_MAX])
 {
     int count = 0;
     mutex_lock(&all_lock);
-    for (struct tls *t = all; t != NULL; t = t->next) {
+    for (struct tls *t = all; t != nullptr; t = t->next) {
         if (t->config != c)
             continue;
         int at = 0;

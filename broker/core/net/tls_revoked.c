@@ -18,7 +18,7 @@ static bool is_revoked(X509_STORE_CTX *check, X509 *certificate)
     STACK_OF(X509_CRL) *lists = X509_STORE_CTX_get1_crls(check, X509_get_issuer_name(certificate));
     bool revoked = false;
     for (int i = 0; i < sk_X509_CRL_num(lists) && !revoked; i++)
-        revoked = X509_CRL_get0_by_cert(sk_X509_CRL_value(lists, i), NULL, certificate) == 1;
+        revoked = X509_CRL_get0_by_cert(sk_X509_CRL_value(lists, i), nullptr, certificate) == 1;
     sk_X509_CRL_pop_free(lists, X509_CRL_free);
     return revoked;
 }
@@ -43,7 +43,7 @@ bool tls_revoked_any(X509_STORE *trusted, STACK_OF(X509) * chain)
     if (X509_STORE_get_check_revocation(trusted) != chain_check)
         return false;
     X509_STORE_CTX *check = X509_STORE_CTX_new();
-    CHECK(check != NULL && X509_STORE_CTX_init(check, trusted, NULL, NULL) == 1);
+    CHECK(check != nullptr && X509_STORE_CTX_init(check, trusted, nullptr, nullptr) == 1);
     for (int i = 0; i < sk_X509_num(chain) && !revoked; i++)
         revoked = is_revoked(check, sk_X509_value(chain, i));
     X509_STORE_CTX_free(check);
@@ -72,7 +72,7 @@ static bool is_forged(X509_STORE *trusted, X509_CRL *list)
 /* Frees the list. */
 static const char *list_add(X509_STORE *trusted, X509_CRL *list)
 {
-    const char *error = NULL;
+    const char *error = nullptr;
     /* OpenSSL would sort it at the first search, on a network thread. */
     sk_X509_REVOKED_sort(X509_CRL_get_REVOKED(list));
     if (is_forged(trusted, list))
@@ -85,31 +85,34 @@ static const char *list_add(X509_STORE *trusted, X509_CRL *list)
 
 static const char *lists_read(X509_STORE *trusted, BIO *in)
 {
-    const char *error = NULL;
+    const char *error = nullptr;
     X509_CRL *list;
     int count = 0;
-    for (; error == NULL && (list = PEM_read_bio_X509_CRL(in, NULL, NULL, NULL)) != NULL; count++)
+    for (; error == nullptr &&
+           (list = PEM_read_bio_X509_CRL(in, nullptr, nullptr, nullptr)) != nullptr;
+         count++)
         error = list_add(trusted, list);
-    if (error != NULL)
+    if (error != nullptr)
         return error;
     if (ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE)
         return "a list cannot be read";
     ERR_clear_error();
     if (count > 0)
-        return NULL;
+        return nullptr;
     uint8_t more;
-    list = BIO_reset(in) >= 0 ? d2i_X509_CRL_bio(in, NULL) : NULL;
-    error = list != NULL ? list_add(trusted, list) : "it has no list";
-    return error == NULL && BIO_read(in, &more, 1) > 0 ? "it has more than one list in DER" : error;
+    list = BIO_reset(in) >= 0 ? d2i_X509_CRL_bio(in, nullptr) : nullptr;
+    error = list != nullptr ? list_add(trusted, list) : "it has no list";
+    return error == nullptr && BIO_read(in, &more, 1) > 0 ? "it has more than one list in DER"
+                                                          : error;
 }
 
 const char *tls_revoked_read(X509_STORE *trusted, const char *path)
 {
     struct buffer bytes, pem;
     const char *error = text_file_bytes(path, &bytes);
-    if (error != NULL)
+    if (error != nullptr)
         return error;
-    bool is_text = tls_pem_decode(buffer_slice(&bytes), &pem) == NULL; /* DER has zeros */
+    bool is_text = tls_pem_decode(buffer_slice(&bytes), &pem) == nullptr; /* DER has zeros */
     struct slice lists = buffer_slice(is_text ? &pem : &bytes);
     BIO *in = BIO_new_mem_buf(lists.data, (int)lists.size);
     error = lists_read(trusted, in);
@@ -123,6 +126,6 @@ const char *tls_revoked_read(X509_STORE *trusted, const char *path)
 void tls_revoked_require_list(struct tls *t)
 {
     X509_STORE *trusted = SSL_CTX_get_cert_store(t->context);
-    X509_STORE_set_check_revocation(trusted, NULL);
+    X509_STORE_set_check_revocation(trusted, nullptr);
     X509_STORE_set_flags(trusted, X509_V_FLAG_CRL_CHECK);
 }

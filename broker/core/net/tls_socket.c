@@ -30,13 +30,13 @@ struct tls_socket {
 static void ahead_free(struct tls_socket *s)
 {
     free(s->ahead);
-    s->ahead = NULL;
+    s->ahead = nullptr;
 }
 
 static ssize_t from_socket(struct tls_socket *s, void *out, size_t size)
 {
     size_t more = s->ahead_max;
-    s->ahead = more > 0 ? mem_alloc(more) : NULL;
+    s->ahead = more > 0 ? mem_alloc(more) : nullptr;
     struct iovec parts[] = {{out, size}, {s->ahead, more}};
     ssize_t n = recvmsg(s->fd, &(struct msghdr){.msg_iov = parts, .msg_iovlen = 2}, 0);
     int err = errno;
@@ -54,7 +54,7 @@ static int bio_read(BIO *bio, char *out, int size)
 {
     struct tls_socket *s = BIO_get_data(bio);
     BIO_clear_retry_flags(bio);
-    if (s->ahead == NULL) {
+    if (s->ahead == nullptr) {
         ssize_t n = from_socket(s, out, (size_t)size);
         if (n < 0 && (errno == EAGAIN || errno == EINTR))
             BIO_set_retry_read(bio);
@@ -105,7 +105,7 @@ static BIO_METHOD *method; /* constant once it is made */
 static void method_make(void)
 {
     method = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "tls_socket");
-    CHECK(method != NULL && BIO_meth_set_read(method, bio_read) == 1 &&
+    CHECK(method != nullptr && BIO_meth_set_read(method, bio_read) == 1 &&
           BIO_meth_set_write(method, bio_write) == 1 &&
           BIO_meth_set_ctrl(method, bio_control) == 1 &&
           BIO_meth_set_destroy(method, bio_destroy) == 1);
@@ -118,12 +118,12 @@ struct tls_socket *tls_socket_attach(SSL *ssl)
     static pthread_once_t once = PTHREAD_ONCE_INIT;
     if (!SSL_is_init_finished(ssl) || BIO_get_ktls_send(SSL_get_wbio(ssl)) ||
         BIO_get_ktls_recv(SSL_get_rbio(ssl)))
-        return NULL;
+        return nullptr;
     pthread_once(&once, method_make);
     struct tls_socket *s = mem_zalloc(sizeof(*s));
     s->fd = SSL_get_fd(ssl);
     BIO *bio = BIO_new(method);
-    CHECK(bio != NULL);
+    CHECK(bio != nullptr);
     BIO_set_data(bio, s);
     BIO_set_init(bio, 1);
     SSL_set_bio(ssl, bio, bio);
@@ -139,7 +139,7 @@ void tls_socket_read_ahead(struct tls_socket *s, size_t bytes)
 
 bool tls_socket_has_more(const struct tls_socket *s)
 {
-    return s->ahead != NULL;
+    return s->ahead != nullptr;
 }
 
 bool tls_socket_was_drained(const struct tls_socket *s)
@@ -153,7 +153,8 @@ bool tls_socket_encrypt(struct tls_socket *s, SSL *ssl, struct evbuffer *bytes)
         return true;
     struct evbuffer_iovec parts[WRITE_PARTS];
     size_t most = MIN(evbuffer_get_length(bytes), (size_t)WRITE_BYTES);
-    int count = MIN(evbuffer_peek(bytes, (ev_ssize_t)most, NULL, parts, WRITE_PARTS), WRITE_PARTS);
+    int count =
+        MIN(evbuffer_peek(bytes, (ev_ssize_t)most, nullptr, parts, WRITE_PARTS), WRITE_PARTS);
     bool good = true;
     (void)buffer_reserve(&s->records, most + RECORD_FRAMES);
     s->collects = true;

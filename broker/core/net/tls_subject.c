@@ -26,7 +26,7 @@ static const char *keyword_of(const ASN1_OBJECT *type)
     FOR_EACH (k, KEYWORDS, ARRAY_COUNT(KEYWORDS))
         if (k->nid == nid)
             return k->keyword;
-    return NULL;
+    return nullptr;
 }
 
 struct slice tls_string_bytes(const ASN1_STRING *value)
@@ -55,9 +55,9 @@ static bool is_text(const ASN1_STRING *value)
 
 static void append_hex(struct buffer *out, const ASN1_STRING *value)
 {
-    unsigned char *der = NULL;
+    unsigned char *der = nullptr;
     ASN1_TYPE *whole = ASN1_TYPE_new();
-    bool is_set = whole != NULL && ASN1_TYPE_set1(whole, ASN1_STRING_type(value), value) == 1;
+    bool is_set = whole != nullptr && ASN1_TYPE_set1(whole, ASN1_STRING_type(value), value) == 1;
     int size = is_set ? i2d_ASN1_TYPE(whole, &der) : 0;
     /* A value that OpenSSL cannot write again still gets a text of its own. */
     struct slice bytes = size > 0 ? slice_of(der, (size_t)size) : tls_string_bytes(value);
@@ -85,7 +85,7 @@ static void append_text(struct buffer *out, const uint8_t *text, int size)
             buffer_printf(out, "\\00");
             continue;
         }
-        if (i < begin || i >= end || strchr(",=+<>#;\"\\", text[i]) != NULL)
+        if (i < begin || i >= end || strchr(",=+<>#;\"\\", text[i]) != nullptr)
             buffer_printf(out, "\\");
         buffer_append(out, &text[i], 1);
     }
@@ -97,10 +97,10 @@ static void append_entry(struct buffer *out, const X509_NAME_ENTRY *entry)
     const ASN1_STRING *value = X509_NAME_ENTRY_get_data(entry);
     const char *keyword = keyword_of(type);
     char number[256];
-    if (keyword == NULL)
+    if (keyword == nullptr)
         OBJ_obj2txt(number, sizeof(number), type, 1);
-    buffer_printf(out, "%s=", keyword != NULL ? keyword : number);
-    if (keyword != NULL && is_text(value))
+    buffer_printf(out, "%s=", keyword != nullptr ? keyword : number);
+    if (keyword != nullptr && is_text(value))
         append_text(out, ASN1_STRING_get0_data(value), (int)tls_string_bytes(value).size);
     else
         append_hex(out, value);

@@ -52,7 +52,7 @@ static const char *curl_load(struct curl *library)
 {
     const struct library_function functions[] = {CURL_FUNCTIONS(LIBRARY_ROW)};
     const char *why = library_load("libcurl.so.4", functions, ARRAY_COUNT(functions));
-    if (why == NULL && library->curl_global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK)
+    if (why == nullptr && library->curl_global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK)
         why = "it failed";
     return why;
 }
@@ -60,20 +60,20 @@ static const char *curl_load(struct curl *library)
 struct web *web_new(const struct web_settings *settings, const char **why)
 {
     struct web *w = mem_zalloc(sizeof(*w));
-    if ((*why = curl_load(&w->library)) != NULL) {
+    if ((*why = curl_load(&w->library)) != nullptr) {
         free(w);
-        return NULL;
+        return nullptr;
     }
     w->settings = *settings;
-    w->settings.proxy = mem_strdup(settings->proxy != NULL ? settings->proxy : "");
-    w->settings.trusted = settings->trusted != NULL ? mem_strdup(settings->trusted) : NULL;
+    w->settings.proxy = mem_strdup(settings->proxy != nullptr ? settings->proxy : "");
+    w->settings.trusted = settings->trusted != nullptr ? mem_strdup(settings->trusted) : nullptr;
     mutex_init(&w->lock);
     return w;
 }
 
 void web_free(struct web *w)
 {
-    if (w == NULL)
+    if (w == nullptr)
         return;
     FOR_EACH (curl, w->idle.items, w->idle.count)
         w->library.curl_easy_cleanup(*curl);
@@ -90,7 +90,7 @@ static size_t body_give(char *to, size_t one, size_t count, void *arg)
 {
     struct exchange *x = arg;
     const struct web_request *r = x->request;
-    int64_t n = r->give != NULL ? r->give(r->body, x->sent, to, one * count) : 0;
+    int64_t n = r->give != nullptr ? r->give(r->body, x->sent, to, one * count) : 0;
     if (n < 0) {
         x->answer.local_err = (int)n;
         return CURL_READFUNC_ABORT;
@@ -111,7 +111,7 @@ static size_t body_take(char *data, size_t one, size_t count, void *arg)
     struct exchange *x = arg;
     struct web_answer *a = &x->answer;
     struct slice piece = slice_of(data, one * count);
-    if (x->request->take != NULL && a->status / 100 == 2)
+    if (x->request->take != nullptr && a->status / 100 == 2)
         return x->request->take(x->request->arg, a, piece) ? piece.size : 0;
     size_t most = x->request->answer_bytes_max;
     a->too_large = a->body.size + piece.size > (most > 0 ? most : WEB_ANSWER_BYTES_MAX);
@@ -132,7 +132,7 @@ static size_t header_take(char *data, size_t one, size_t count, void *arg)
     const char *value = line + strcspn(line, ": ");
     value += strspn(value, ": \t");
     if (strncmp(line, "HTTP/", 5) == 0)
-        a->status = (int)strtol(value, NULL, 10);
+        a->status = (int)strtol(value, nullptr, 10);
     else if (strncasecmp(line, "date:", 5) == 0)
         snprintf(a->date, sizeof(a->date), "%.39s", value);
     else if (strncasecmp(line, "content-range:", 14) == 0)
@@ -153,7 +153,7 @@ static int watch(void *arg, curl_off_t down_all, curl_off_t down, curl_off_t up_
     if (down + up != x->moved)
         x->moved_ms = now_ms;
     x->moved = down + up;
-    if (x->web->settings.stopped != NULL && atomic_load(x->web->settings.stopped))
+    if (x->web->settings.stopped != nullptr && atomic_load(x->web->settings.stopped))
         x->answer.local_err = -ECANCELED;
     else if (x->request->silence_ms > 0 && now_ms - x->moved_ms > x->request->silence_ms)
         snprintf(x->answer.failure, sizeof(x->answer.failure), "no answer for %lld ms",
@@ -168,10 +168,10 @@ static int watch(void *arg, curl_off_t down_all, curl_off_t down, curl_off_t up_
 static bool trust_set(const struct web *w, CURL *curl, const char *path)
 {
     const char *file = getenv("SSL_CERT_FILE"), *folder = getenv("SSL_CERT_DIR");
-    if (path != NULL)
-        return SET(CURLOPT_CAINFO, path) && SET(CURLOPT_CAPATH, (char *)NULL);
-    return (file == NULL || SET(CURLOPT_CAINFO, file)) &&
-           (folder == NULL || SET(CURLOPT_CAPATH, folder));
+    if (path != nullptr)
+        return SET(CURLOPT_CAINFO, path) && SET(CURLOPT_CAPATH, (char *)nullptr);
+    return (file == nullptr || SET(CURLOPT_CAINFO, file)) &&
+           (folder == nullptr || SET(CURLOPT_CAPATH, folder));
 }
 
 static bool connection_set(const struct web *w, CURL *curl, const struct web_request *r)
@@ -184,7 +184,7 @@ static bool connection_set(const struct web *w, CURL *curl, const struct web_req
            SET(CURLOPT_MAXREDIRS, (long)r->redirects_max) &&
            SET(CURLOPT_PROXY, w->settings.proxy) && SET(CURLOPT_NOPROXY, "") &&
            SET(CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2) && SET(CURLOPT_NOSIGNAL, 1L) &&
-           trust_set(w, curl, r->trusted != NULL ? r->trusted : w->settings.trusted) &&
+           trust_set(w, curl, r->trusted != nullptr ? r->trusted : w->settings.trusted) &&
            SET(CURLOPT_SSLCERT, w->settings.identity) &&
            SET(CURLOPT_FRESH_CONNECT, (long)r->fresh) && SET(CURLOPT_MAXCONNECTS, 1L) &&
            SET(CURLOPT_TIMEOUT_MS, (long)r->timeout_ms) && SET(CURLOPT_BUFFERSIZE, PIECE_BYTES) &&
@@ -208,7 +208,7 @@ static bool options_set(const struct web *w, CURL *curl, struct exchange *x)
     return connection_set(w, curl, r) && body_set(w, curl, r) &&
            SET(CURLOPT_CUSTOMREQUEST, r->method) && SET(CURLOPT_USERAGENT, "millrace") &&
            SET(CURLOPT_USERNAME, r->user) &&
-           (r->user == NULL || SET(CURLOPT_PASSWORD, r->password)) &&
+           (r->user == nullptr || SET(CURLOPT_PASSWORD, r->password)) &&
            SET(CURLOPT_READFUNCTION, body_give) && SET(CURLOPT_READDATA, x) &&
            SET(CURLOPT_SEEKFUNCTION, body_rewind) && SET(CURLOPT_SEEKDATA, x) &&
            SET(CURLOPT_WRITEFUNCTION, body_take) && SET(CURLOPT_WRITEDATA, x) &&
@@ -222,13 +222,13 @@ static void note_failure(const struct web *w, CURLcode code, const char *detail,
 {
     const struct web_settings *s = &w->settings;
     /* The detail about a proxy's address would show its password. */
-    if (detail[0] == '\0' || (s->proxy[0] != '\0' && strstr(detail, s->proxy) != NULL))
+    if (detail[0] == '\0' || (s->proxy[0] != '\0' && strstr(detail, s->proxy) != nullptr))
         detail = w->library.curl_easy_strerror(code);
     a->status = 0;
     a->lasting = code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CACERT_BADFILE;
     if (a->local_err != 0)
         snprintf(a->failure, sizeof(a->failure), "a local file: %s", strerror(-a->local_err));
-    else if (a->lasting && s->trust_advice != NULL)
+    else if (a->lasting && s->trust_advice != nullptr)
         snprintf(a->failure, sizeof(a->failure), "%.120s; %s", detail, s->trust_advice);
     else if (a->failure[0] == '\0')
         snprintf(a->failure, sizeof(a->failure), "%s", detail);
@@ -238,14 +238,14 @@ struct web_answer web_ask(struct web *w, const struct web_request *request)
 {
     struct exchange x = {.web = w, .request = request, .moved_ms = clock_monotonic_ms()};
     char detail[CURL_ERROR_SIZE] = "";
-    struct curl_slist *headers = NULL;
+    struct curl_slist *headers = nullptr;
     mutex_lock(&w->lock);
     CURL *curl = w->idle.count > 0 ? w->idle.items[--w->idle.count] : w->library.curl_easy_init();
     mutex_unlock(&w->lock);
-    CHECK(curl != NULL);
+    CHECK(curl != nullptr);
     FOR_EACH (header, request->headers, WEB_HEADERS_MAX)
-        if (*header != NULL)
-            CHECK((headers = w->library.curl_slist_append(headers, *header)) != NULL);
+        if (*header != nullptr)
+            CHECK((headers = w->library.curl_slist_append(headers, *header)) != nullptr);
     bool ready = options_set(w, curl, &x) && SET(CURLOPT_HTTPHEADER, headers) &&
                  SET(CURLOPT_ERRORBUFFER, detail);
     CURLcode code = ready ? w->library.curl_easy_perform(curl) : CURLE_UNKNOWN_OPTION;

@@ -32,7 +32,7 @@ const struct quota_part *quota_entity_find(const struct quota_entity *e, struct 
     for (int i = 0; i < e->count; i++)
         if (slice_equal(e->parts[i].type, type))
             return &e->parts[i];
-    return NULL;
+    return nullptr;
 }
 
 enum error_code quota_entity_add(struct quota_entity *e, struct slice type, struct slice name,
@@ -40,7 +40,7 @@ enum error_code quota_entity_add(struct quota_entity *e, struct slice type, stru
 {
     if (type_index(type) < 0)
         return refuse(reason, "Unhandled client quota entity type", type);
-    if (quota_entity_find(e, type) != NULL)
+    if (quota_entity_find(e, type) != nullptr)
         return refuse(reason, "Entity type is named twice", type);
     if (!slice_is_null(name) && name.size == 0)
         return refuse(reason, "Empty name not supported for entity type", type);
@@ -69,7 +69,7 @@ enum error_code quota_entity_check(const struct quota_entity *e, char reason[200
     if (e->count == 0)
         return refuse(reason, "Invalid empty client quota entity", SLICE(""));
     const struct quota_part *ip = quota_entity_find(e, SLICE("ip"));
-    if (ip == NULL)
+    if (ip == nullptr)
         return ERR_NONE;
     if (e->count > 1)
         return refuse(reason, "Invalid quota entity combination",
@@ -161,9 +161,9 @@ int quota_entity_decode(struct slice text, struct arena *arena, struct quota_ent
     *e = (struct quota_entity){0};
     while (text.size > 0) {
         const uint8_t *comma = memchr(text.data, ',', text.size);
-        size_t size = comma != NULL ? (size_t)(comma - text.data) : text.size;
+        size_t size = comma != nullptr ? (size_t)(comma - text.data) : text.size;
         const uint8_t *equals = memchr(text.data, '=', size);
-        if (equals == NULL)
+        if (equals == nullptr)
             return -EBADMSG;
         size_t type_size = (size_t)(equals - text.data);
         struct slice name;
@@ -182,7 +182,7 @@ double quota_value_parse(struct slice text)
     char copy[64] = "";
     if (!slice_is_null(text))
         memcpy(copy, text.data, MIN(text.size, sizeof(copy) - 1));
-    return strtod(copy, NULL);
+    return strtod(copy, nullptr);
 }
 
 enum error_code quota_value_check(const struct quota_entity *e, struct slice key, double value,
@@ -197,7 +197,7 @@ enum error_code quota_value_check(const struct quota_entity *e, struct slice key
                 {"request_percentage", false, 0},
                 {"controller_mutation_rate", false, 0},
                 {"connection_creation_rate", true, INT32_MAX}};
-    bool of_address = quota_entity_find(e, SLICE("ip")) != NULL;
+    bool of_address = quota_entity_find(e, SLICE("ip")) != nullptr;
     for (size_t i = 0; i < ARRAY_COUNT(KEYS); i++) {
         if (!slice_equals_text(key, KEYS[i].key) || KEYS[i].of_address != of_address)
             continue;

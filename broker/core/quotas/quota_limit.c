@@ -30,7 +30,7 @@ const char *quota_key(enum quota_kind kind)
 
 void quota_client_free(struct quota_client *c)
 {
-    if (c == NULL)
+    if (c == nullptr)
         return;
     image_resources_unref(c->resources);
     buffer_deinit(&c->user);
@@ -42,8 +42,8 @@ void quota_client_free(struct quota_client *c)
 
 static bool any_quota(const struct image *img)
 {
-    const struct image_resources *rs = img != NULL ? img->resources : NULL;
-    for (int i = rs != NULL ? rs->count - 1 : -1; i >= 0 && rs->items[i].kind >= RESOURCE_QUOTA;
+    const struct image_resources *rs = img != nullptr ? img->resources : nullptr;
+    for (int i = rs != nullptr ? rs->count - 1 : -1; i >= 0 && rs->items[i].kind >= RESOURCE_QUOTA;
          i--)
         if (rs->items[i].kind == RESOURCE_QUOTA)
             return true;
@@ -55,9 +55,9 @@ static struct slice entity_name(struct arena *arena, const struct slice *client_
 {
     struct quota_entity e = {0};
     char reason[200];
-    if (client_id != NULL && quota_entity_add(&e, SLICE("client-id"), *client_id, reason) != 0)
+    if (client_id != nullptr && quota_entity_add(&e, SLICE("client-id"), *client_id, reason) != 0)
         return SLICE_NULL;
-    if (user != NULL && quota_entity_add(&e, SLICE("user"), *user, reason) != 0)
+    if (user != nullptr && quota_entity_add(&e, SLICE("user"), *user, reason) != 0)
         return SLICE_NULL;
     return quota_entity_encode(&e, arena);
 }
@@ -79,15 +79,15 @@ static double search(const struct image *img, struct slice user, struct slice cl
     bool named = !slice_is_null(client) && client.size > 0;
     const struct {
         const struct slice *client_id, *user;
-    } order[] = {{&client, &user}, {&any, &user}, {NULL, &user},   {&client, &any},
-                 {&any, &any},     {NULL, &any},  {&client, NULL}, {&any, NULL}};
+    } order[] = {{&client, &user}, {&any, &user},   {nullptr, &user},   {&client, &any},
+                 {&any, &any},     {nullptr, &any}, {&client, nullptr}, {&any, nullptr}};
     for (size_t i = 0; i < ARRAY_COUNT(order); i++) {
         if (order[i].client_id == &client && !named)
             continue;
         double rate = rate_of(img, entity_name(arena, order[i].client_id, order[i].user), kind);
         const struct slice *each = named ? &client : &any;
-        *who = entity_name(arena, order[i].client_id != NULL ? each : NULL,
-                           order[i].user != NULL ? &user : NULL);
+        *who = entity_name(arena, order[i].client_id != nullptr ? each : nullptr,
+                           order[i].user != nullptr ? &user : nullptr);
         if (rate > 0)
             return rate;
     }
@@ -117,7 +117,8 @@ struct quota_limit quota_limit_find(struct quota_client **client, const struct i
     struct quota_client *c = *client;
     if (!any_quota(img))
         return limit;
-    if (c == NULL || c->resources != img->resources || !slice_equal(buffer_slice(&c->user), user) ||
+    if (c == nullptr || c->resources != img->resources ||
+        !slice_equal(buffer_slice(&c->user), user) ||
         !slice_equal(buffer_slice(&c->client_id), client_id)) {
         quota_client_free(c);
         c = *client = client_new_of(img, user, client_id, arena);

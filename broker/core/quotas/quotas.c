@@ -38,7 +38,7 @@ struct quotas *quotas_new(void)
 
 void quotas_free(struct quotas *qs)
 {
-    if (qs == NULL)
+    if (qs == nullptr)
         return;
     MAP_FOR_EACH (entry, &qs->buckets)
         free(entry->value);
@@ -75,7 +75,7 @@ static struct bucket *bucket_get(struct quotas *qs, enum quota_kind kind, struct
     struct buffer key = {0};
     buffer_printf(&key, "%d " SLICE_FMT, kind, SLICE_ARG(who));
     struct bucket *b = map_find(&qs->buckets, buffer_slice(&key));
-    if (b == NULL) {
+    if (b == nullptr) {
         if (qs->buckets.count >= qs->sweep_at)
             sweep(qs, now_ms);
         b = mem_zalloc(sizeof(*b));
@@ -112,7 +112,7 @@ static int32_t record(struct quotas *qs, const struct quota_limit *limit, double
     int64_t before_ms = quota_rate_throttle_ms(&b->rate, limit->rate, now_ms);
     quota_rate_record(&b->rate, units, now_ms);
     int64_t throttle_ms = quota_rate_throttle_ms(&b->rate, limit->rate, now_ms);
-    if (hold != NULL) {
+    if (hold != nullptr) {
         *hold = throttle_ms > 0 && (before_ms > 0 || units <= (double)quota_limit_most(limit));
         quota_rate_record(&b->rate, *hold ? -units : 0, now_ms);
     }
@@ -125,7 +125,7 @@ static int32_t record(struct quotas *qs, const struct quota_limit *limit, double
 
 int32_t quotas_record(struct quotas *qs, const struct quota_limit *limit, double units)
 {
-    return record(qs, limit, units, NULL);
+    return record(qs, limit, units, nullptr);
 }
 
 int32_t quotas_record_or_hold(struct quotas *qs, const struct quota_limit *limit, double units,

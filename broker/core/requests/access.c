@@ -34,7 +34,7 @@ static struct permits *permits_of(struct request *req)
 {
     thread_assert(&NET);
     struct conn *c = req->conn;
-    if (c->permits == NULL)
+    if (c->permits == nullptr)
         c->permits = permits_new(req->parts->access, c->principal, conn_address(c), is_node(c));
     return c->permits;
 }
@@ -48,8 +48,8 @@ void access_set_groups(struct conn *c, struct slice groups)
 {
     const struct access_settings *settings = c->all->parts.access;
     permits_free(c->permits);
-    c->permits = NULL;
-    if (settings == NULL || groups.size == 0)
+    c->permits = nullptr;
+    if (settings == nullptr || groups.size == 0)
         return;
     c->permits = permits_new(settings, c->principal, conn_address(c), false);
     permits_add_groups(c->permits, settings, groups);
@@ -57,16 +57,16 @@ void access_set_groups(struct conn *c, struct slice groups)
 
 bool access_has_groups(const struct request *req)
 {
-    return req->conn->permits != NULL && permits_client(req->conn->permits)->groups.size > 0;
+    return req->conn->permits != nullptr && permits_client(req->conn->permits)->groups.size > 0;
 }
 
 /* Without an image the ACLs are unknown, so nothing is allowed. */
 static struct access_rules rules_of(const struct request *req, int64_t *version)
 {
     const struct image *img = req->image;
-    struct access_rules rules = {.open = req->parts->access->open && img != NULL};
-    *version = img != NULL ? image_acls_version(img) : -1;
-    if (img != NULL)
+    struct access_rules rules = {.open = req->parts->access->open && img != nullptr};
+    *version = img != nullptr ? image_acls_version(img) : -1;
+    if (img != nullptr)
         rules.acls = image_acls(img, &rules.count);
     return rules;
 }
@@ -157,7 +157,7 @@ bool access_is_replica(struct request *req, int32_t node_id)
         return access_allowed_cluster(req, ACL_CLUSTER_ACTION);
     /* While the inter-broker listener is being changed, brokers may use another listener. They
      * cannot prove there that they are nodes. */
-    return c->tls == NULL || config->controller.security_protocol != SECURITY_SSL ||
+    return c->tls == nullptr || config->controller.security_protocol != SECURITY_SSL ||
            config_number(config, CONFIG_QUORUM_PLAINTEXT) != 0 ||
            strcasecmp(listener_name(c->listener), config->inter_broker_listener) != 0;
 }
@@ -212,7 +212,7 @@ struct access_view {
 struct access_view *access_view(struct request *req)
 {
     if (!access_is_checked(req) || permits_are_all(permits_of(req)))
-        return NULL;
+        return nullptr;
     int64_t version;
     struct access_view *v = arena_need(&req->arena, sizeof(*v));
     *v = (struct access_view){.handler = req->handler,
@@ -226,7 +226,7 @@ struct access_view *access_view(struct request *req)
 bool access_view_shows(const struct access_view *v, enum acl_resource resource, struct slice name,
                        enum acl_operation operation)
 {
-    if (v == NULL)
+    if (v == nullptr)
         return true;
     CHECK(handler_needs(v->handler, resource, operation));
     return (access_decide(&v->rules, &v->client, resource, name) & ACCESS(operation)) != 0;

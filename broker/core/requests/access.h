@@ -15,7 +15,7 @@
 /* Returns true if the server checks what clients may do. */
 static inline bool access_is_checked(const struct request *req)
 {
-    return req->parts->access != NULL;
+    return req->parts->access != nullptr;
 }
 
 /* For access_allowed() only. */

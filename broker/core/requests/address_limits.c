@@ -23,7 +23,7 @@ struct address_limits *address_limits_new(void)
 
 void address_limits_free(struct address_limits *a)
 {
-    if (a == NULL)
+    if (a == nullptr)
         return;
     MAP_FOR_EACH (entry, &a->counts)
         free(entry->value);
@@ -44,8 +44,8 @@ bool address_limits_enter(struct address_limits *a, const struct config *c, cons
     int64_t most = limit_of(c, img, address);
     mutex_lock(&a->lock);
     int64_t *count = map_find(&a->counts, address);
-    bool room = (count != NULL ? *count : 0) < most;
-    if (room && count == NULL) {
+    bool room = (count != nullptr ? *count : 0) < most;
+    if (room && count == nullptr) {
         count = mem_zalloc(sizeof(*count));
         map_put(&a->counts, address, count);
     }
@@ -59,7 +59,7 @@ void address_limits_leave(struct address_limits *a, struct slice address)
 {
     mutex_lock(&a->lock);
     int64_t *count = map_find(&a->counts, address);
-    CHECK(count != NULL && *count > 0);
+    CHECK(count != nullptr && *count > 0);
     if (--*count == 0)
         free(map_remove(&a->counts, address));
     mutex_unlock(&a->lock);

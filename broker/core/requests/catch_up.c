@@ -24,10 +24,10 @@ static void submitted(struct request *req, void *arg, enum error_code err, struc
 bool request_catch_up(struct request *req)
 {
     int64_t timeout_ms = config_number(req->parts->config, CONFIG_REQUEST_TIMEOUT_MS);
-    if (req->caught_up || req->image == NULL)
+    if (req->caught_up || req->image == nullptr)
         return false;
     req->caught_up = true;
     struct delete_topic nothing = {.topic_id = UUID_ZERO};
-    request_submit(req, COMMAND(delete_topic, &nothing), timeout_ms, submitted, NULL);
+    request_submit(req, COMMAND(delete_topic, &nothing), timeout_ms, submitted, nullptr);
     return true;
 }

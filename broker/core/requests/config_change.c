@@ -53,7 +53,7 @@ bool config_is_dynamic(struct slice name)
         return slice_equal(name, VOTERS_COUNT);
     int64_t unit;
     const struct topic_config *config = topic_config_find_server(name, &unit);
-    if (config == NULL)
+    if (config == nullptr)
         /* Settings that other software stores here are kept for it. */
         return !config_is_known(name) && !config_foreign_is_static(name);
     size_t size = strcspn(config->server_names, " *");
@@ -257,7 +257,7 @@ static enum error_code check_topic(struct request *req, const struct config_chan
         return refuse(reason, ERR_INVALID_REQUEST, "Default topic resources are not allowed.");
     if (!topic_name_valid(c->name))
         return refuse(reason, ERR_INVALID_TOPIC_EXCEPTION, "The topic's name is not legal");
-    if (image_find_topic(req->image, c->name) != NULL)
+    if (image_find_topic(req->image, c->name) != nullptr)
         return ERR_NONE;
     return refuse(reason, ERR_UNKNOWN_TOPIC_OR_PARTITION, "The topic '%.*s' does not exist.",
                   (int)MIN(c->name.size, 150), (const char *)c->name.data);
@@ -294,7 +294,7 @@ static enum error_code check(struct request *req, const struct config_change *c,
     enum error_code err = check_ops(c, reason);
     if (err != ERR_NONE)
         return err;
-    if (req->image == NULL)
+    if (req->image == nullptr)
         return refuse(reason, ERR_NOT_CONTROLLER, "The cluster is not formed yet");
     switch (c->type) {
     case CONFIG_RESOURCE_TOPIC:
@@ -390,7 +390,7 @@ static void submit(struct request *req, struct submissions *all, const struct ma
         if (c.type == RESOURCE_GROUP)
             config_letters_note_owner(req, &c, &command);
         if (command.size > 0)
-            submissions_add(req, all, &command, NULL, NULL);
+            submissions_add(req, all, &command, nullptr, nullptr);
         encode(&c, &command);
         submissions_add(req, all, &command, c.error_code, c.message);
     }
@@ -412,7 +412,7 @@ static bool needs_newest(const struct request *req, const struct config_change *
 {
     FOR_EACH (c, changes, count)
         if ((c->type == CONFIG_RESOURCE_BROKER && c->replace_all && !validate_only) ||
-            (c->type == CONFIG_RESOURCE_TOPIC && image_find_topic(req->image, c->name) == NULL))
+            (c->type == CONFIG_RESOURCE_TOPIC && image_find_topic(req->image, c->name) == nullptr))
             return true;
     return false;
 }
@@ -421,7 +421,7 @@ void config_changes_submit(struct request *req, const struct config_change *chan
                            bool validate_only)
 {
     int64_t timeout_ms = config_number(req->parts->config, CONFIG_REQUEST_TIMEOUT_MS);
-    if (req->image != NULL && needs_newest(req, changes, count, validate_only) &&
+    if (req->image != nullptr && needs_newest(req, changes, count, validate_only) &&
         request_catch_up(req))
         return;
     struct submissions *all = submissions_new(req, timeout_ms, request_reply);

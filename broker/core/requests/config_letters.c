@@ -99,12 +99,12 @@ bool config_letters_may_copy(const struct config *config, const struct image *im
     struct slice address,
         hex = image_resource_config(img, RESOURCE_LETTERS_OWNER, group,
                                     share_settings_of(config, img, group).letters_topic);
-    if (config_text(config, CONFIG_AUTHORIZER) == NULL || !slice_next(&hex, ' ', &address))
+    if (config_text(config, CONFIG_AUTHORIZER) == nullptr || !slice_next(&hex, ' ', &address))
         return true;
     struct buffer names = {0};
     for (size_t i = 0; i + 1 < hex.size; i += 2) {
         char digits[] = {(char)hex.data[i], (char)hex.data[i + 1], '\0'};
-        buffer_append(&names, &(uint8_t){(uint8_t)strtol(digits, NULL, 16)}, 1);
+        buffer_append(&names, &(uint8_t){(uint8_t)strtol(digits, nullptr, 16)}, 1);
     }
     struct access_rules rules = {.open = config_number(config, CONFIG_OPEN_WITHOUT_ACL) != 0};
     struct access_client client = access_client_read(buffer_slice(&names));
@@ -124,16 +124,16 @@ static const char *right_lacking(struct request *req, const struct config_change
     struct letters_wish w = wish_of(req, c);
     /* Copies are checked also without a topic, because another request may be setting one. */
     if (!w.moves && !w.begins_copies)
-        return NULL;
+        return nullptr;
     if (w.topic.size > 0 && !access_allowed(req, ACL_TOPIC, w.topic, ACL_WRITE))
         return "WRITE on their topic";
     if (w.moves && share_settings_of(req->parts->config, req->image, c->name).letters_create &&
-        image_find_topic(req->image, w.topic) == NULL &&
+        image_find_topic(req->image, w.topic) == nullptr &&
         access_check_topic(req, w.topic, ACL_CREATE) != ERR_NONE)
         return "CREATE on their topic, which does not exist yet";
     if (w.copies && !may_read_all(req, c->name, access_allowed))
         return "READ on all topics of the group, because they have copies of its records";
-    return NULL;
+    return nullptr;
 }
 
 enum error_code config_check_letters(struct request *req, const struct config_change *c,
@@ -142,7 +142,7 @@ enum error_code config_check_letters(struct request *req, const struct config_ch
     thread_assert(&NET);
     struct alter_resource change;
     const char *lacks = right_lacking(req, c);
-    if (lacks == NULL)
+    if (lacks == nullptr)
         return owner_change(req, c, &change)
                    ? metadata_check_alter_resource(req->image, &change, reason)
                    : ERR_NONE;

@@ -62,11 +62,11 @@ struct config_change config_change_spare_own(struct request *req, const struct c
 {
     struct config_change out = *c;
     const struct image *img = req->image;
-    if (!c->replace_all || c->type != CONFIG_RESOURCE_BROKER || img == NULL)
+    if (!c->replace_all || c->type != CONFIG_RESOURCE_BROKER || img == nullptr)
         return out;
     const struct image_resource *r = image_find_resource(img, RESOURCE_BROKER, c->name);
-    const struct image_config *configs = r != NULL ? r->configs : NULL;
-    int count = r != NULL ? r->configs_count : 0;
+    const struct image_config *configs = r != nullptr ? r->configs : nullptr;
+    int count = r != nullptr ? r->configs_count : 0;
     if (c->name.size == 0) {
         configs = img->broker_configs;
         count = img->broker_configs_count;
@@ -81,7 +81,7 @@ struct config_change config_change_spare_own(struct request *req, const struct c
             out.ops[out.ops_count++] = *op;
     }
     FOR_EACH (config, configs, count) {
-        if (!config_is_own(config->name) && map_find(&named, config->name) == NULL)
+        if (!config_is_own(config->name) && map_find(&named, config->name) == nullptr)
             out.ops[out.ops_count++] =
                 (struct command_config_op){config->name, CONFIG_DELETE, SLICE_NULL};
     }

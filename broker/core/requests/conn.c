@@ -55,7 +55,7 @@ static void reading_set(struct conn *c, bool on)
         return;
     c->reading = on;
     if (on)
-        event_add(c->readable, NULL);
+        event_add(c->readable, nullptr);
     else
         event_del(c->readable);
     if (on && read_ahead_any(&c->ahead))
@@ -73,7 +73,7 @@ static bool over_bounds(const struct conn *c)
 {
     thread_assert(&NET);
     int64_t most = login_is_over(c->login) ? in_flight_max(c) : 1;
-    return c->muted || c->scanning || c->put_off != NULL || c->in_flight >= most ||
+    return c->muted || c->scanning || c->put_off != nullptr || c->in_flight >= most ||
            output_size(&c->output) > OUTPUT_BYTES_MAX;
 }
 
@@ -94,7 +94,8 @@ static void silent_close(void *arg)
     thread_assert(&NET);
     struct net_thread *thread = arg;
     LIST_FOR_EACH (c, &thread->conns, struct conn, link)
-        if (is_for_clients(c) && c->frame != NULL && c->reading && ++c->silent > SILENT_LOOKS_MAX)
+        if (is_for_clients(c) && c->frame != nullptr && c->reading &&
+            ++c->silent > SILENT_LOOKS_MAX)
             conn_close(c, "it stopped sending in the middle of a request, and other requests wait "
                           "for memory");
 }
@@ -192,7 +193,7 @@ static void settle(struct conn *c)
     list_push_back(&c->thread->conns, &c->link);
     c->readable = event_new(c->thread->base, c->fd, EV_READ | EV_PERSIST, on_readable, c);
     c->writable = event_new(c->thread->base, c->fd, EV_WRITE, on_writable, c);
-    CHECK(c->readable != NULL && c->writable != NULL);
+    CHECK(c->readable != nullptr && c->writable != nullptr);
     reading_set(c, true);
 }
 
@@ -201,18 +202,18 @@ static void unsettle(struct conn *c)
     list_remove(&c->link);
     event_free(c->readable);
     event_free(c->writable);
-    if (c->unmute != NULL)
+    if (c->unmute != nullptr)
         event_free(c->unmute);
-    if (c->gone != NULL)
+    if (c->gone != nullptr)
         event_free(c->gone);
-    c->unmute = c->gone = NULL;
+    c->unmute = c->gone = nullptr;
     c->reading = false;
 }
 
 struct slice conn_address(const struct conn *c)
 {
     const char *port = strrchr(c->peer, ':');
-    return slice_of(c->peer, port != NULL ? (size_t)(port - c->peer) : 0);
+    return slice_of(c->peer, port != nullptr ? (size_t)(port - c->peer) : 0);
 }
 
 /* Returns false for connections of the CONTROLLER listener. The limits for clients do not apply
@@ -277,11 +278,11 @@ void conn_open(const struct accepted *a)
     setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &one, sizeof(one));
     addresses_note(c);
     c->principal = principal_new(PRINCIPAL_ANONYMOUS, -1);
-    c->stranger = listener_strangers(listener) != NULL;
+    c->stranger = listener_strangers(listener) != nullptr;
     c->login = login_new(listener, config_number(all->parts.config, CONFIG_LOGIN_TIMEOUT_MS));
     c->opened_us = a->at_us;
     c->last_active_ms = clock_monotonic_ms();
-    c->tls = listener_tls(listener) != NULL ? tls_accept(listener_tls(listener), fd) : a->tls;
+    c->tls = listener_tls(listener) != nullptr ? tls_accept(listener_tls(listener), fd) : a->tls;
     c->ahead = (struct read_ahead){.tls = c->tls, .small = true};
     output_init(&c->output, c->tls);
     settle(c);
@@ -297,9 +298,9 @@ bool conn_is_node(const struct conn *c, int32_t node_id)
     if (config->controller.security_protocol != SECURITY_SSL ||
         config_number(config, CONFIG_QUORUM_PLAINTEXT) != 0)
         return by_controller ||
-               (c->all->parts.access == NULL &&
+               (c->all->parts.access == nullptr &&
                 strcasecmp(listener_name(c->listener), config->inter_broker_listener) == 0);
-    int32_t proven = by_controller && c->tls != NULL ? tls_conn_node(c->tls) : -1;
+    int32_t proven = by_controller && c->tls != nullptr ? tls_conn_node(c->tls) : -1;
     return proven >= 0 && (node_id < 0 || proven == node_id);
 }
 
@@ -326,10 +327,10 @@ void conn_close(struct conn *c, const char *reason)
     if (c->closed)
         return;
     c->closed = true;
-    if (reason != NULL)
+    if (reason != nullptr)
         LOG_WARN("connection closed", "peer=%s listener=%s reason=\"%s\"", c->peer,
                  listener_name(c->listener), reason);
-    if (c->proxy != NULL) {
+    if (c->proxy != nullptr) {
         proxy_close(c);
         return;
     }
@@ -342,7 +343,7 @@ void conn_close(struct conn *c, const char *reason)
     charge_end(&c->charge);
     charge_end(&c->ahead_charge);
     tls_conn_free(c->tls);
-    c->tls = NULL;
+    c->tls = nullptr;
     read_ahead_deinit(&c->ahead);
     mutex_lock(&c->all->sockets_lock);
     list_remove(&c->socket_link);
@@ -355,9 +356,9 @@ void conn_close(struct conn *c, const char *reason)
     listener_left(c->listener);
     if (c->counted)
         address_limits_leave(c->all->address_limits, conn_address(c));
-    c->put_off = NULL;
+    c->put_off = nullptr;
     struct list *link;
-    while ((link = list_pop_front(&c->requests)) != NULL)
+    while ((link = list_pop_front(&c->requests)) != nullptr)
         request_abandon(CONTAINER_OF(link, struct request, link));
     /* The callers still read c->closed after this returns. */
     net_call(c->thread, closed_unref, c);
@@ -394,8 +395,9 @@ static struct net_thread *thread_of(const struct conn *c)
     if (c->left_control)
         return net_data_thread(c->all->parts.net, c->turn);
     bool sends_aside = output_size(&c->output) > 0 && net_is_side(c->all->parts.net, c->thread);
-    bool aside = c->put_off != NULL || (c->side_until_ms != 0 && is_of_client(c) &&
-                                        (sends_aside || clock_monotonic_ms() < c->side_until_ms));
+    bool aside =
+        c->put_off != nullptr || (c->side_until_ms != 0 && is_of_client(c) &&
+                                  (sends_aside || clock_monotonic_ms() < c->side_until_ms));
     return aside ? net_side_thread(c->all->parts.net, c->turn)
                  : listener_thread(c->listener, c->turn);
 }
@@ -424,18 +426,18 @@ static void arrive(void *arg)
     settle(c);
     /* The pass that closes connections may be over on this thread. */
     if (atomic_load(&c->all->parts.self->stopping) || is_barred(c)) {
-        conn_close(c, NULL);
+        conn_close(c, nullptr);
         return;
     }
     if (output_size(&c->output) > 0)
-        event_add(c->writable, NULL);
+        event_add(c->writable, nullptr);
     if (c->muted) {
         c->muted = false;
         conn_mute(c, MAX(c->muted_until_ms - clock_monotonic_ms(), (int64_t)1));
     }
     struct request *req = c->put_off;
-    c->put_off = NULL;
-    if (req != NULL) {
+    c->put_off = nullptr;
+    if (req != nullptr) {
         request_take_up(req);
         dispatch(req);
     }
@@ -443,8 +445,8 @@ static void arrive(void *arg)
 
 static bool has_begun_requests(const struct conn *c)
 {
-    return c->put_off != NULL ? c->requests.next != &c->put_off->link
-                              : !list_is_empty(&c->requests);
+    return c->put_off != nullptr ? c->requests.next != &c->put_off->link
+                                 : !list_is_empty(&c->requests);
 }
 
 /* Moves the connection to its new thread, unless a request or a callback of this thread still
@@ -454,8 +456,8 @@ static void depart(void *arg)
     thread_assert(&NET);
     struct conn *c = arg;
     struct net_thread *to = thread_of(c);
-    bool quiet =
-        !c->closed && !c->closing && !has_begun_requests(c) && c->refs == 2 + (c->put_off != NULL);
+    bool quiet = !c->closed && !c->closing && !has_begun_requests(c) &&
+                 c->refs == 2 + (c->put_off != nullptr);
     conn_unref(c);
     if (!quiet || to == c->thread)
         return;
@@ -485,7 +487,7 @@ static void gone_look(evutil_socket_t fd, short what, void *arg)
     thread_assert(&NET);
     struct conn *c = arg;
     if (poll(&(struct pollfd){.fd = c->fd, .events = POLLRDHUP}, 1, 0) > 0)
-        conn_close(c, NULL);
+        conn_close(c, nullptr);
 }
 
 static void put_off(struct conn *c, struct request *req) ON(NET)
@@ -498,7 +500,7 @@ static void put_off(struct conn *c, struct request *req) ON(NET)
     } else if (waits) {
         struct timeval every = {.tv_usec = GONE_LOOK_MS * 1000};
         c->gone = event_new(c->thread->base, -1, EV_PERSIST, gone_look, c);
-        CHECK(c->gone != NULL && event_add(c->gone, &every) == 0);
+        CHECK(c->gone != nullptr && event_add(c->gone, &every) == 0);
     } else {
         move_when_quiet(c);
     }
@@ -547,7 +549,7 @@ static int receive(struct conn *c, uint8_t *out, size_t size, size_t *got)
     conn_close(c, n < 0 && errno == EPROTO          ? tls_conn_error(c->tls)
                   : n < 0 && errno != ECONNRESET    ? strerror(errno)
                   : c->frame_got + c->head_size > 0 ? "the client left in the middle of a request"
-                                                    : NULL);
+                                                    : nullptr);
     return -1;
 }
 
@@ -573,8 +575,8 @@ static bool size_check(struct conn *c, int32_t size)
 static bool is_registered(const struct conn *c, int32_t node)
 {
     struct image *img = quorum_image(c->all->parts.quorum);
-    bool known =
-        node == c->all->parts.self->id || (img != NULL && image_find_broker(img, node) != NULL);
+    bool known = node == c->all->parts.self->id ||
+                 (img != nullptr && image_find_broker(img, node) != nullptr);
     image_unref(img);
     return known;
 }
@@ -586,24 +588,24 @@ static bool identify(struct conn *c)
     thread_assert(&NET);
     struct buffer subject = {0}, name = {0};
     int32_t node = listener_node(c->listener, c->tls);
-    bool shown = c->tls != NULL && tls_conn_subject(c->tls, &subject);
+    bool shown = c->tls != nullptr && tls_conn_subject(c->tls, &subject);
     c->identified = true;
     if (node >= 0) { /* nodes have no passwords */
         login_free(c->login);
-        c->login = NULL;
+        c->login = nullptr;
         tls_node_subject(c->tls, &name);
         /* A new broker connects again, and this node knows it by then. */
         if (!listener_is_controller(c->listener) && !is_registered(c, node))
             conn_close(c, "its certificate is for a node that is not a broker of this cluster");
-    } else if (shown && c->login == NULL &&
+    } else if (shown && c->login == nullptr &&
                !principal_rules_apply(listener_rules(c->listener), buffer_slice(&subject), &name)) {
         conn_close(c, "no rule in ssl.principal.mapping.rules matches its certificate");
     }
-    if (node >= 0 || (shown && c->login == NULL)) {
+    if (node >= 0 || (shown && c->login == nullptr)) {
         free(c->principal);
         c->principal = principal_new(buffer_slice(&name), node);
     }
-    if (c->login == NULL)
+    if (c->login == nullptr)
         strangers_leave(c);
     buffer_deinit(&subject);
     buffer_deinit(&name);
@@ -631,7 +633,7 @@ static int frame_start(struct conn *c)
         event_base_once(c->thread->base, -1, EV_TIMEOUT, on_memory, c, &retry);
         return 0;
     }
-    if (c->tls != NULL && c->ahead.small && (size_t)size > UNCHARGED_BYTES)
+    if (c->tls != nullptr && c->ahead.small && (size_t)size > UNCHARGED_BYTES)
         c->ahead.small = !charge_set_optional(&c->ahead_charge, conn_payer(c), TLS_AHEAD_BYTES);
     c->frame_size = (size_t)size;
     c->frame_capacity = MIN(c->frame_size, FRAME_FIRST_BYTES);
@@ -658,7 +660,7 @@ static bool frame_done(struct conn *c, int64_t *end_us)
     struct request *req = request_new(c, c->frame, c->frame_size);
     if (*end_us == 0)
         *end_us = req->start_us + TURN_US;
-    c->frame = NULL;
+    c->frame = nullptr;
     c->frame_size = c->frame_got = c->frame_capacity = c->head_size = 0;
     dispatch(req);
     int64_t now_us = clock_monotonic_us();
@@ -682,14 +684,14 @@ static void requests_read(struct conn *c) ON(NET)
         int rc = 1;
         if (c->head_size < sizeof(c->head))
             rc = receive(c, c->head + c->head_size, sizeof(c->head) - c->head_size, &c->head_size);
-        else if (c->frame == NULL)
+        else if (c->frame == nullptr)
             rc = frame_start(c);
         else
             rc = frame_read(c);
         if (rc <= 0)
             return;
         over = c->turn_bytes >= TURN_BYTES;
-        if (c->frame != NULL && c->frame_got == c->frame_size)
+        if (c->frame != nullptr && c->frame_got == c->frame_size)
             over = frame_done(c, &end_us) || over;
     }
     if (!c->closed && c->reading && read_ahead_any(&c->ahead))
@@ -699,7 +701,7 @@ static void requests_read(struct conn *c) ON(NET)
 static void conn_read_turn(struct conn *c)
 {
     requests_read(c);
-    if (c->closed || c->ahead.small || c->frame != NULL || read_ahead_any(&c->ahead))
+    if (c->closed || c->ahead.small || c->frame != nullptr || read_ahead_any(&c->ahead))
         return;
     c->ahead.small = true;
     charge_end(&c->ahead_charge);
@@ -715,7 +717,7 @@ static bool next_is_woken(const struct conn *c)
 
 void conn_flush(struct conn *c)
 {
-    if (c->proxy != NULL) {
+    if (c->proxy != nullptr) {
         proxy_flush(c);
         return;
     }
@@ -725,7 +727,7 @@ void conn_flush(struct conn *c)
         if (!req->replied)
             break;
         if (!rights_allow_answer(req)) {
-            conn_close(c, NULL);
+            conn_close(c, nullptr);
             break;
         }
         list_remove(&req->link);
@@ -756,7 +758,7 @@ static void write_later(struct conn *c) ON(NET)
     size_t bytes = output_memory(&c->output);
     if (bytes <= MAX(c->charge.amount, UNCHARGED_BYTES) ||
         charge_set(&c->charge, conn_payer(c), bytes))
-        event_add(c->writable, NULL);
+        event_add(c->writable, nullptr);
     else
         conn_close(c, NO_MEMORY_REASON);
 }
@@ -776,12 +778,12 @@ static void conn_write(struct conn *c)
             write_later(c);
             return;
         }
-        conn_close(c, NULL); /* the client is gone, or a file was shorter than expected */
+        conn_close(c, nullptr); /* the client is gone, or a file was shorter than expected */
         return;
     }
     charge_end(&c->charge);
     if (c->closing)
-        conn_close(c, NULL);
+        conn_close(c, nullptr);
 }
 
 static void on_unmute(evutil_socket_t fd, short what, void *arg)
@@ -803,7 +805,7 @@ static void on_unmute(evutil_socket_t fd, short what, void *arg)
 
 void conn_mute(struct conn *c, int64_t ms)
 {
-    if (c->proxy != NULL) {
+    if (c->proxy != nullptr) {
         proxy_mute(c, ms);
         return;
     }
@@ -814,9 +816,9 @@ void conn_mute(struct conn *c, int64_t ms)
     c->muted_until_ms = until_ms;
     reading_set(c, false);
     struct timeval after = {.tv_sec = ms / 1000, .tv_usec = ms % 1000 * 1000};
-    if (c->unmute == NULL)
+    if (c->unmute == nullptr)
         c->unmute = evtimer_new(c->thread->base, on_unmute, c);
-    CHECK(c->unmute != NULL && event_add(c->unmute, &after) == 0);
+    CHECK(c->unmute != nullptr && event_add(c->unmute, &after) == 0);
 }
 
 /* Returns true if there are bytes that this node has not read yet. Then the delay is the node's
@@ -833,7 +835,7 @@ static bool is_late(const struct conn *c, int64_t now_ms)
     thread_assert(&NET);
     int64_t most_ms = config_number(c->all->parts.config, CONFIG_LOGIN_TIMEOUT_MS);
     /* During the TLS handshake, last_active_ms is the time when the client connected. */
-    bool greets = c->tls != NULL && !tls_is_open(c->tls);
+    bool greets = c->tls != nullptr && !tls_is_open(c->tls);
     return (greets && now_ms - c->last_active_ms > most_ms) || login_is_late(c->login, now_ms);
 }
 
@@ -848,7 +850,7 @@ void conn_expire_idle(struct net_thread *thread, int64_t now_ms, int64_t idle_ms
                 c,
                 "it did not finish its TLS handshake and login within connection.login.timeout.ms");
         } else if (idle_ms_max >= 0 && now_ms - c->last_active_ms > idle_ms_max) {
-            conn_close(c, NULL);
+            conn_close(c, nullptr);
         } else {
             move_when_quiet(c);
         }

@@ -26,7 +26,7 @@ static int sessions_for(const struct request *req)
 
 bool dead_end_sends_away(const struct request *req)
 {
-    return self_is_left_behind(req->parts->self) && req->conn->proxy == NULL &&
+    return self_is_left_behind(req->parts->self) && req->conn->proxy == nullptr &&
            !conn_is_of_command(req->conn);
 }
 

@@ -40,7 +40,7 @@ const struct handler *handler_find(int16_t key)
     for (size_t i = 0; i < ARRAY_COUNT(HANDLERS); i++)
         if (HANDLERS[i].key == key)
             return &HANDLERS[i];
-    return NULL;
+    return nullptr;
 }
 
 const struct handler *handler_at(int number)
@@ -77,9 +77,9 @@ int16_t handler_advertised_min(const struct api_info *api)
 static bool is_served(const struct request *req)
 {
     thread_assert(&NET);
-    if (req->conn->proxy != NULL)
-        return req->handler != NULL && proxy_serves(req->header.api_key);
-    return req->handler != NULL &&
+    if (req->conn->proxy != nullptr)
+        return req->handler != nullptr && proxy_serves(req->header.api_key);
+    return req->handler != nullptr &&
            (req->handler->flags != HANDLER_INTERNAL || conn_is_node(req->conn, -1));
 }
 
@@ -125,7 +125,7 @@ static bool admit(struct request *req)
 {
     thread_assert(&NET);
     int16_t version = req->header.api_version;
-    bool served = is_served(req) && req->api != NULL;
+    bool served = is_served(req) && req->api != nullptr;
     enum sasl_verdict verdict = login_admit(req, served && version >= req->api->version_min &&
                                                      version <= req->api->version_max);
     if (verdict == SASL_SERVE && !served)
@@ -159,10 +159,10 @@ static bool is_of_broker(struct request *req)
     if (req->header.api_key == API_WRITE_TXN_MARKERS)
         return access_shows(req, ACL_CLUSTER, ACL_CLUSTER_NAME, ACL_CLUSTER_ACTION);
     if (req->header.api_key != API_FETCH)
-        return req->handler->flags == HANDLER_INTERNAL && req->conn->proxy == NULL;
+        return req->handler->flags == HANDLER_INTERNAL && req->conn->proxy == nullptr;
     const struct fetch_request *in = req->in;
     int32_t id = MAX(in->replica_id, in->replica_state.replica_id); /* a version has one of them */
-    return id >= 0 && req->image != NULL && image_find_broker(req->image, id) != NULL &&
+    return id >= 0 && req->image != nullptr && image_find_broker(req->image, id) != nullptr &&
            access_is_replica(req, id);
 }
 

@@ -36,8 +36,8 @@ struct login {
 struct login *login_new(const struct listener *listener, int64_t timeout_ms)
 {
     struct sasl *sasl = listener_sasl(listener);
-    if (sasl == NULL)
-        return NULL;
+    if (sasl == nullptr)
+        return nullptr;
     struct login *l = mem_zalloc(sizeof(*l));
     *l = (struct login){.sasl = sasl, .begun_ms = clock_monotonic_ms(), .timeout_ms = timeout_ms};
     return l;
@@ -45,7 +45,7 @@ struct login *login_new(const struct listener *listener, int64_t timeout_ms)
 
 void login_free(struct login *l)
 {
-    if (l == NULL)
+    if (l == nullptr)
         return;
     sasl_exchange_free(l->exchange);
     free(l);
@@ -53,22 +53,22 @@ void login_free(struct login *l)
 
 bool login_is_over(const struct login *l)
 {
-    return l == NULL || l->state == SASL_READY;
+    return l == nullptr || l->state == SASL_READY;
 }
 
 bool login_is_delegated(const struct login *l)
 {
-    return l != NULL && l->grounds.token[0] != '\0';
+    return l != nullptr && l->grounds.token[0] != '\0';
 }
 
 bool login_has_ended(const struct login *l)
 {
-    return l != NULL && l->session_ms > 0 && clock_monotonic_ms() - l->done_ms > l->session_ms;
+    return l != nullptr && l->session_ms > 0 && clock_monotonic_ms() - l->done_ms > l->session_ms;
 }
 
 bool login_holds(struct login *l, struct slice user, const struct image *img)
 {
-    if (l == NULL || l->mechanism == NULL || img == NULL || img->index <= l->held_index)
+    if (l == nullptr || l->mechanism == nullptr || img == nullptr || img->index <= l->held_index)
         return true;
     int64_t left_ms = grounds_end_ms(&l->grounds, user, img) - clock_wall_ms();
     if (left_ms <= 0)
@@ -81,7 +81,7 @@ bool login_holds(struct login *l, struct slice user, const struct image *img)
 
 void login_expect(struct login *l, const struct image_user *next)
 {
-    if (l != NULL)
+    if (l != nullptr)
         grounds_expect(&l->grounds, next);
 }
 
@@ -93,23 +93,23 @@ static uint64_t bit_of(struct slice user)
 
 void login_bar(struct login *l, struct slice user)
 {
-    if (l != NULL && l->exchange != NULL && l->mechanism == NULL)
+    if (l != nullptr && l->exchange != nullptr && l->mechanism == nullptr)
         l->barred |= bit_of(user);
 }
 
 bool login_is_raw(const struct login *l)
 {
-    return l != NULL && l->state == SASL_RAW_TOKEN;
+    return l != nullptr && l->state == SASL_RAW_TOKEN;
 }
 
 int64_t login_used_ms(const struct login *l, int64_t now_ms)
 {
-    return l != NULL ? now_ms - l->begun_ms : 0;
+    return l != nullptr ? now_ms - l->begun_ms : 0;
 }
 
 bool login_is_late(const struct login *l, int64_t now_ms)
 {
-    return l != NULL && l->mechanism == NULL && now_ms - l->begun_ms > l->timeout_ms;
+    return l != nullptr && l->mechanism == nullptr && now_ms - l->begun_ms > l->timeout_ms;
 }
 
 /* --- States --- */
@@ -117,7 +117,7 @@ bool login_is_late(const struct login *l, int64_t now_ms)
 static struct sasl_session session_of(const struct login *l)
 {
     return (struct sasl_session){.state = l->state,
-                                 .again = l->mechanism != NULL,
+                                 .again = l->mechanism != nullptr,
                                  .age_ms = clock_monotonic_ms() - l->done_ms,
                                  .end_ms = l->session_ms};
 }
@@ -130,7 +130,7 @@ static struct sasl_request asked(const struct request *req, bool known)
 enum sasl_verdict login_admit(struct request *req, bool known)
 {
     const struct login *l = req->conn->login;
-    if (l == NULL) /* as for a client that has logged in */
+    if (l == nullptr) /* as for a client that has logged in */
         return SASL_SERVE;
     struct sasl_session session = session_of(l);
     struct sasl_request request = asked(req, known);
@@ -189,7 +189,7 @@ void login_refuse(struct request *req, enum sasl_verdict verdict)
 void login_reply_versions(struct request *req, enum error_code err)
 {
     thread_assert(&NET);
-    if (req->conn->login != NULL)
+    if (req->conn->login != nullptr)
         finish(req, err, false, request_reply);
     else
         request_reply(req);
@@ -199,7 +199,7 @@ void login_reply_versions(struct request *req, enum error_code err)
 static int64_t failure_note(const struct request *req, struct slice user)
 {
     thread_assert(&NET);
-    bool again = req->conn->login->mechanism != NULL;
+    bool again = req->conn->login->mechanism != nullptr;
     listener_count_login(req->conn->listener, again ? LOGIN_FAILED_AGAIN : LOGIN_FAILED);
     return login_failures_note(req->conn->all->login_failures, conn_address(req->conn), user,
                                clock_monotonic_ms());
@@ -210,7 +210,7 @@ void login_handshake(struct request *req, const struct sasl_handshake_request *i
 {
     thread_assert(&NET);
     struct login *l = req->conn->login;
-    if (l == NULL) {
+    if (l == nullptr) {
         out->error_code = ERR_ILLEGAL_SASL_STATE;
         request_reply(req);
         return;
@@ -220,8 +220,8 @@ void login_handshake(struct request *req, const struct sasl_handshake_request *i
     memcpy(out->mechanisms, names, (size_t)out->mechanisms_count * sizeof(*names));
     sasl_exchange_free(l->exchange);
     l->exchange = sasl_exchange_new(l->sasl, in->mechanism, req->header.api_version == 0);
-    out->error_code = l->exchange != NULL ? ERR_NONE : ERR_UNSUPPORTED_SASL_MECHANISM;
-    int64_t failures = l->exchange == NULL ? failure_note(req, in->mechanism) : 0;
+    out->error_code = l->exchange != nullptr ? ERR_NONE : ERR_UNSUPPORTED_SASL_MECHANISM;
+    int64_t failures = l->exchange == nullptr ? failure_note(req, in->mechanism) : 0;
     if (failures > 0)
         LOG_WARN("a client asks for a SASL mechanism that is not enabled",
                  "peer=%s listener=%s mechanism=\"" SLICE_FMT "\" failures=%lld", req->conn->peer,
@@ -257,12 +257,12 @@ static const char *change_refused(const struct request *req)
 {
     thread_assert(&NET);
     const struct login *l = req->conn->login;
-    if (l->mechanism == NULL)
-        return NULL;
+    if (l->mechanism == nullptr)
+        return nullptr;
     if (strcmp(l->mechanism, sasl_exchange_mechanism(l->exchange)) != 0)
         return "it changes the mechanism";
     return slice_equals_text(sasl_exchange_user(l->exchange), req->conn->principal->name)
-               ? NULL
+               ? nullptr
                : "it changes the user";
 }
 
@@ -270,9 +270,10 @@ static void succeed(struct request *req)
 {
     thread_assert(&NET);
     struct login *l = req->conn->login;
-    listener_count_login(req->conn->listener, l->mechanism != NULL ? LOGIN_DONE_AGAIN : LOGIN_DONE);
+    listener_count_login(req->conn->listener,
+                         l->mechanism != nullptr ? LOGIN_DONE_AGAIN : LOGIN_DONE);
     sasl_exchange_count(l->exchange, true);
-    if (l->mechanism == NULL) {
+    if (l->mechanism == nullptr) {
         free(req->conn->principal);
         req->conn->principal = principal_new(sasl_exchange_user(l->exchange), -1);
     }
@@ -306,7 +307,7 @@ static void token_done(struct request *req, enum sasl_progress progress)
     thread_assert(&NET);
     struct login *l = req->conn->login;
     struct sasl_authenticate_response *out = req->out; /* NULL for a raw token */
-    void (*reply)(struct request *) = out != NULL ? request_reply : reply_raw;
+    void (*reply)(struct request *) = out != nullptr ? request_reply : reply_raw;
     if (progress == SASL_LATER || (progress == SASL_FAILED && !self_has_lease(req->parts->self))) {
         /* The newest users may be unknown here. An error would make the client give up. */
         close_now(req, progress == SASL_LATER ? sasl_exchange_reason(l->exchange)
@@ -317,11 +318,11 @@ static void token_done(struct request *req, enum sasl_progress progress)
         close_now(req, "a user was disconnected while it logged in");
         return;
     }
-    const char *refused = progress == SASL_DONE ? change_refused(req) : NULL;
-    if (refused == NULL && progress == SASL_DONE)
+    const char *refused = progress == SASL_DONE ? change_refused(req) : nullptr;
+    if (refused == nullptr && progress == SASL_DONE)
         succeed(req);
-    if (refused == NULL && progress != SASL_FAILED) {
-        if (out != NULL) {
+    if (refused == nullptr && progress != SASL_FAILED) {
+        if (out != nullptr) {
             out->auth_bytes = arena_copy(&req->arena, sasl_exchange_answer(l->exchange));
             out->session_lifetime_ms =
                 progress == SASL_DONE ? sasl_exchange_session_ms(l->exchange) : 0;
@@ -330,13 +331,13 @@ static void token_done(struct request *req, enum sasl_progress progress)
         return;
     }
     sasl_exchange_count(l->exchange, false);
-    failure_log(req, refused != NULL ? refused : sasl_exchange_reason(l->exchange));
-    if (out != NULL) {
+    failure_log(req, refused != nullptr ? refused : sasl_exchange_reason(l->exchange));
+    if (out != nullptr) {
         out->error_code = ERR_SASL_AUTHENTICATION_FAILED;
         out->error_message = slice_from_text(sasl_exchange_message(l->exchange));
         out->auth_bytes = SLICE("");
     }
-    finish(req, ERR_SASL_AUTHENTICATION_FAILED, false, out != NULL ? reply : close_silently);
+    finish(req, ERR_SASL_AUTHENTICATION_FAILED, false, out != nullptr ? reply : close_silently);
 }
 
 static void work_begin(struct request *req);
@@ -373,7 +374,7 @@ static void take(struct request *req, struct slice token)
 {
     thread_assert(&NET);
     struct login *l = req->conn->login;
-    if (req->image == NULL) {
+    if (req->image == nullptr) {
         close_now(req, "this node does not know the users yet");
         return;
     }
@@ -395,7 +396,7 @@ void login_authenticate(struct request *req, const struct sasl_authenticate_requ
                         struct sasl_authenticate_response *out)
 {
     thread_assert(&NET);
-    if (req->conn->login != NULL) {
+    if (req->conn->login != nullptr) {
         take(req, in->auth_bytes);
         return;
     }

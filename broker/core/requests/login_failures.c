@@ -33,7 +33,7 @@ struct login_failures *login_failures_new(void)
 
 void login_failures_free(struct login_failures *f)
 {
-    if (f == NULL)
+    if (f == nullptr)
         return;
     MAP_FOR_EACH (entry, &f->addresses)
         free(entry->value);
@@ -69,9 +69,9 @@ static struct failing_address *address_get(struct login_failures *f, struct slic
                                            int64_t now_ms)
 {
     struct failing_address *a = map_find(&f->addresses, address);
-    if (a == NULL && f->addresses.count >= ADDRESSES_MAX)
+    if (a == nullptr && f->addresses.count >= ADDRESSES_MAX)
         old_ones_remove(f, now_ms);
-    if (a != NULL || f->addresses.count >= ADDRESSES_MAX)
+    if (a != nullptr || f->addresses.count >= ADDRESSES_MAX)
         return a;
     a = mem_zalloc(sizeof(*a));
     FOR_EACH (u, a->users, LOGIN_FAILURE_USERS)
@@ -83,14 +83,14 @@ static struct failing_address *address_get(struct login_failures *f, struct slic
 /* Returns the user's entry, or one that may become it; NULL: too many other users fail there. */
 static struct failing_user *user_get(struct failing_address *a, uint32_t user, int64_t now_ms)
 {
-    struct failing_user *free_one = NULL;
+    struct failing_user *free_one = nullptr;
     FOR_EACH (u, a->users, LOGIN_FAILURE_USERS) {
         if (u->count >= 0 && u->user == user)
             return u;
-        if (free_one == NULL && is_old(u, now_ms))
+        if (free_one == nullptr && is_old(u, now_ms))
             free_one = u;
     }
-    if (free_one != NULL)
+    if (free_one != nullptr)
         *free_one = (struct failing_user){.user = user, .count = -1};
     return free_one;
 }
@@ -101,12 +101,12 @@ int64_t login_failures_note(struct login_failures *f, struct slice address, stru
     int64_t count = 0;
     mutex_lock(&f->lock);
     struct failing_address *a = address_get(f, address, now_ms);
-    struct failing_user *u = a != NULL ? user_get(a, hash_bytes(user), now_ms) : NULL;
-    if (u != NULL && is_old(u, now_ms)) {
+    struct failing_user *u = a != nullptr ? user_get(a, hash_bytes(user), now_ms) : nullptr;
+    if (u != nullptr && is_old(u, now_ms)) {
         count = MAX(u->count, (int64_t)0) + 1;
         u->logged_ms = now_ms;
         u->count = 0;
-    } else if (u != NULL) {
+    } else if (u != nullptr) {
         u->count++;
     }
     mutex_unlock(&f->lock);

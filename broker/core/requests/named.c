@@ -8,7 +8,7 @@
 
 void named_note(struct map *named, struct slice key)
 {
-    if (map_put(named, key, ONCE) != NULL)
+    if (map_put(named, key, ONCE) != nullptr)
         map_put(named, key, TWICE);
 }
 

@@ -78,7 +78,7 @@ void proxy_close(struct conn *c)
     event_free(p->timer);
     p->done(p->arg, &p->out);
     struct list *link = list_pop_front(&c->requests);
-    if (link != NULL)
+    if (link != nullptr)
         request_abandon(CONTAINER_OF(link, struct request, link));
     net_call(c->thread, closed_unref, c); /* the callers still use the connection */
 }
@@ -119,7 +119,7 @@ static void run(void *arg)
     struct proxy *p = c->proxy;
     struct timeval after = {p->timeout_ms / 1000, p->timeout_ms % 1000 * 1000};
     p->timer = evtimer_new(c->thread->base, on_timeout, c);
-    CHECK(p->timer != NULL && event_add(p->timer, &after) == 0);
+    CHECK(p->timer != nullptr && event_add(p->timer, &after) == 0);
     list_push_back(&c->thread->conns, &c->link);
     atomic_fetch_add(&c->all->request_bytes, p->frame.size);
     struct request *req = request_new(c, p->frame.data, p->frame.size);
@@ -133,8 +133,8 @@ void proxy_start(struct server *s, const struct proxy_request *in, proxy_done *d
 {
     struct proxy_response refusal = {.error_code = ERR_BROKER_NOT_AVAILABLE};
     struct conns *all = server_conns(s);
-    if (all == NULL || in->frame.size == 0 || in->user.size == 0 ||
-        memchr(in->user.data, '\0', in->user.size) != NULL) {
+    if (all == nullptr || in->frame.size == 0 || in->user.size == 0 ||
+        memchr(in->user.data, '\0', in->user.size) != nullptr) {
         done(arg, &refusal);
         return;
     }

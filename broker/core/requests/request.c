@@ -70,7 +70,7 @@ struct request *request_new(struct conn *conn, uint8_t *frame, size_t size)
 
 struct request *request_repeat(const struct request *req)
 {
-    struct request *next = request_new(req->conn, NULL, 0);
+    struct request *next = request_new(req->conn, nullptr, 0);
     next->api = req->api;
     next->handler = req->handler;
     next->header = req->header;
@@ -84,10 +84,10 @@ struct request *request_repeat(const struct request *req)
 
 static void frame_free(struct request *req)
 {
-    if (req->frame == NULL)
+    if (req->frame == nullptr)
         return;
     free(req->frame);
-    req->frame = NULL;
+    req->frame = nullptr;
     if (!req->frame_charged)
         atomic_fetch_sub(&req->conn->all->request_bytes, req->frame_size);
 }
@@ -113,12 +113,12 @@ static void request_free(struct request *req)
     thread_assert(&NET);
     if (!req->replied)
         req->parts->ended(req);
-    if (req->dropped != NULL)
+    if (req->dropped != nullptr)
         req->dropped(req);
     splices_release(req);
     wire_writer_deinit(&req->writer);
     buffer_deinit(&req->answer);
-    if (req->timer != NULL)
+    if (req->timer != nullptr)
         event_free(req->timer);
     image_unref(req->image);
     arena_deinit(&req->arena);
@@ -130,9 +130,9 @@ static void request_free(struct request *req)
 
 static void timer_stop(struct request *req)
 {
-    if (req->timer != NULL)
+    if (req->timer != nullptr)
         event_free(req->timer);
-    req->timer = NULL;
+    req->timer = nullptr;
 }
 
 /* --- Memory --- */
@@ -163,7 +163,7 @@ bool request_charge(struct request *req, size_t items)
 
 bool request_put_off(struct request *req, bool waits)
 {
-    req->in = req->out = NULL;
+    req->in = req->out = nullptr;
     arena_deinit(&req->arena);
     if (waits && !charge_set(&req->charge, conn_payer(req->conn), req->frame_size))
         return false;
@@ -264,7 +264,7 @@ bool request_set_error(struct request *req, enum error_code err)
 {
     const struct api_info *api = req->api;
     int16_t version = req->header.api_version, code = (int16_t)err;
-    if (req->out == NULL || api->error_offset < 0 || version < api->error_from ||
+    if (req->out == nullptr || api->error_offset < 0 || version < api->error_from ||
         version > api->error_to)
         return false;
     api->response.init(req->out);
@@ -358,7 +358,7 @@ static void settle(struct request_wait *w, enum error_code err)
     w->settled = true;
     w->req->settled_any = true;
     w->req->parked--;
-    if (w->error_code != NULL && err != ERR_NONE)
+    if (w->error_code != nullptr && err != ERR_NONE)
         *w->error_code = (int16_t)err;
 }
 
@@ -394,8 +394,8 @@ static void advance(struct request *req)
         return;
     }
     void (*ready)(struct request *) = req->ready;
-    if (ready != NULL) {
-        req->ready = NULL;
+    if (ready != nullptr) {
+        req->ready = nullptr;
         req->settled_any = false; /* reset, because the handler may start another wait */
         timer_stop(req);
         busy_again(req);
@@ -410,7 +410,7 @@ static void wait_woken(struct inbox_message *message)
     struct request *req = w->req;
     waiter_remove(&w->waiter); /* this also releases its reference to the replica */
     wait_end(w, w->err);
-    if (req->any && req->ready != NULL)
+    if (req->any && req->ready != nullptr)
         waits_remove(req, ERR_NONE);
     advance(req);
 }
@@ -434,8 +434,8 @@ bool request_is_woken(const struct request *req)
 static void park(struct request *req, struct replica *r, struct waiter waiter, int16_t *error_code)
 {
     struct list *spare = list_pop_front(&req->spare);
-    struct request_wait *w = spare != NULL ? CONTAINER_OF(spare, struct request_wait, link)
-                                           : arena_need(&req->arena, sizeof(*w));
+    struct request_wait *w = spare != nullptr ? CONTAINER_OF(spare, struct request_wait, link)
+                                              : arena_need(&req->arena, sizeof(*w));
     *w = (struct request_wait){
         .waiter = waiter,
         .message = {.run = wait_woken},
@@ -448,7 +448,7 @@ static void park(struct request *req, struct replica *r, struct waiter waiter, i
     req->parked++;
     list_push_back(&req->waits, &w->link);
     enum error_code err = ERR_NONE;
-    if (!(r != NULL ? waiter_park(r, &w->waiter, &err) : watcher_park(&w->waiter)))
+    if (!(r != nullptr ? waiter_park(r, &w->waiter, &err) : watcher_park(&w->waiter)))
         wait_end(w, err);
 }
 
@@ -469,18 +469,18 @@ void request_await_low_watermark(struct request *req, struct replica *r, int64_t
 void request_await_data(struct request *req, struct replica *r, enum waiter_kind kind,
                         int64_t offset)
 {
-    park(req, r, (struct waiter){.kind = kind, .offset = offset}, NULL);
+    park(req, r, (struct waiter){.kind = kind, .offset = offset}, nullptr);
 }
 
 void request_await_watcher(struct request *req, struct watcher *watcher)
 {
-    park(req, NULL, (struct waiter){.watcher = watcher}, NULL);
+    park(req, nullptr, (struct waiter){.watcher = watcher}, nullptr);
 }
 
 bool request_interrupt(struct request *req)
 {
     thread_assert(&NET);
-    if (req->ready == NULL)
+    if (req->ready == nullptr)
         return true;
     waits_remove(req, req->any ? ERR_NONE : ERR_REQUEST_TIMED_OUT);
     bool now = req->outstanding == 0;
@@ -509,7 +509,7 @@ static void wait_begin(struct request *req, int64_t timeout_ms, void (*ready)(st
     timeout_ms = MAX(timeout_ms, (int64_t)0);
     struct timeval after = {.tv_sec = timeout_ms / 1000, .tv_usec = timeout_ms % 1000 * 1000};
     req->timer = evtimer_new(req->thread->base, on_timeout, req);
-    CHECK(req->timer != NULL && event_add(req->timer, &after) == 0);
+    CHECK(req->timer != nullptr && event_add(req->timer, &after) == 0);
 }
 
 void request_when_all(struct request *req, int64_t timeout_ms, void (*ready)(struct request *))
@@ -583,11 +583,11 @@ static void call_run(struct inbox_message *message)
     busy_again(req);
     /* This also runs when the client is gone. The callback releases what it holds, and its reply
      * ends the request. */
-    if (call->submitted != NULL) {
+    if (call->submitted != nullptr) {
         struct slice value =
             call->value_null ? SLICE_NULL : arena_copy(&req->arena, buffer_slice(&call->value));
         call->submitted(req, call->arg, call->err, value);
-    } else if (call->resumed == NULL) {
+    } else if (call->resumed == nullptr) {
         request_reply(req);
     } else {
         call->resumed(req, call->arg);
@@ -656,14 +656,14 @@ enum error_code request_partition_to_read(struct request *req, const struct imag
                                           int32_t index, enum read_right reading,
                                           struct replica **r)
 {
-    *r = NULL;
+    *r = nullptr;
     const struct image_partition *p = image_find_partition(topic, index);
-    if (p == NULL)
+    if (p == nullptr)
         return ERR_UNKNOWN_TOPIC_OR_PARTITION;
     if (reading == READING_NOTHING)
         return ERR_NOT_LEADER_OR_FOLLOWER;
     *r = replicas_find_usable(req->parts->replicas, topic->id, index);
-    return *r != NULL ? ERR_NONE : ERR_NOT_LEADER_OR_FOLLOWER;
+    return *r != nullptr ? ERR_NONE : ERR_NOT_LEADER_OR_FOLLOWER;
 }
 
 bool request_role_is_coming(const struct request *req, const struct image_topic *topic,
@@ -677,11 +677,11 @@ bool request_role_is_coming(const struct request *req, const struct image_topic 
     if (req->conn->roles_awaited > 0)
         return true;
     const struct image_partition *p = image_find_partition(topic, index);
-    if (p == NULL || p->leader != req->parts->self->id ||
+    if (p == nullptr || p->leader != req->parts->self->id ||
         wiring_index(req->parts->wiring) >= req->image->index)
         return false;
     struct replica *r = replicas_find(req->parts->replicas, topic->id, index);
-    if (r == NULL)
+    if (r == nullptr)
         return true;
     struct replica_view view = replica_view(r);
     bool leads =
@@ -699,7 +699,7 @@ static void again_run(struct request *req, void *arg)
 /* Runs on any thread. */
 static void applied(void *arg)
 {
-    request_resume(arg, again_run, NULL);
+    request_resume(arg, again_run, nullptr);
 }
 
 void request_when_applied(struct request *req, int64_t index, void (*ready)(struct request *req))
@@ -792,16 +792,16 @@ bool request_endpoint(const struct request *req, const struct image_broker *b, s
 {
     const char *listener = listener_name(req->conn->listener);
     if (b->node_id == req->parts->self->id &&
-        listener_advertised(req->parts->config, listener) == NULL) {
+        listener_advertised(req->parts->config, listener) == nullptr) {
         /* Nothing is advertised. The address that this client connected to works for it. */
         *host = slice_from_text(req->conn->local_host);
         *port = req->conn->local_port;
         return true;
     }
     const struct image_endpoint *e = image_find_endpoint(b, slice_from_text(listener));
-    if (e == NULL && strcasecmp(listener, req->parts->config->controller.name) == 0)
+    if (e == nullptr && strcasecmp(listener, req->parts->config->controller.name) == 0)
         e = image_find_endpoint(b, slice_from_text(req->parts->config->inter_broker_listener));
-    if (e == NULL)
+    if (e == nullptr)
         return false;
     *host = e->host;
     *port = e->port;
@@ -832,6 +832,6 @@ struct slice request_client_host(struct request *req)
 {
     const char *peer = req->conn->peer;
     const char *port = strrchr(peer, ':');
-    int size = (int)(port != NULL ? (size_t)(port - peer) : strlen(peer));
+    int size = (int)(port != nullptr ? (size_t)(port - peer) : strlen(peer));
     return arena_printf(&req->arena, "/%.*s", size, peer);
 }

@@ -59,7 +59,7 @@ static bool never_waits(const struct request *req) ON(NET)
                                    API_DESCRIBE_LOG_DIRS, API_ALTER_REPLICA_LOG_DIRS,
                                    API_SASL_HANDSHAKE,    API_SASL_AUTHENTICATE};
     return is_among(req->header.api_key, KEYS, ARRAY_COUNT(KEYS)) ||
-           req->handler->flags != HANDLER_PUBLIC || req->conn->proxy != NULL ||
+           req->handler->flags != HANDLER_PUBLIC || req->conn->proxy != nullptr ||
            listener_is_controller(req->conn->listener);
 }
 
@@ -104,7 +104,7 @@ void request_gate_pass(struct request *req)
     if (never_waits(req) || !(awaits_start(req) || earlier_awaits_start(req)))
         lease_await(req);
     else if (holds_in_vain(req))
-        request_refuse(req, NULL);
+        request_refuse(req, nullptr);
     else
         request_when_any(req, LOOK_MS, start_look);
 }
@@ -119,7 +119,7 @@ int request_gate_brokers_expected(const struct request *req)
 bool request_gate_awaits_brokers(const struct request *req, int replicas)
 {
     int64_t started_ms = atomic_load(&req->parts->self->started_ms);
-    if (req->image == NULL ||
+    if (req->image == nullptr ||
         (started_ms != 0 && clock_monotonic_ms() - started_ms >= GATHERING_LATE_MS))
         return false;
     return gathering_lacks(req->image, request_gate_brokers_expected(req), replicas);

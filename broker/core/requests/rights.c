@@ -35,9 +35,9 @@ static bool depends_on_metadata(const struct conn *c)
 {
     if (c->principal->node >= 0 || listener_is_controller(c->listener))
         return false;
-    if (c->proxy != NULL && !slice_equals_text(PRINCIPAL_ANONYMOUS, c->principal->name))
+    if (c->proxy != nullptr && !slice_equals_text(PRINCIPAL_ANONYMOUS, c->principal->name))
         return true;
-    return c->login != NULL || (c->all->parts.access != NULL && !c->of_broker);
+    return c->login != nullptr || (c->all->parts.access != nullptr && !c->of_broker);
 }
 
 static bool is_cut_off(struct request *req) ON(NET)
@@ -52,7 +52,7 @@ static bool is_cut_off(struct request *req) ON(NET)
 
 static bool holds(const struct conn *c, const struct image *img) ON(NET)
 {
-    return c->login == NULL || login_holds(c->login, slice_from_text(c->principal->name), img);
+    return c->login == nullptr || login_holds(c->login, slice_from_text(c->principal->name), img);
 }
 
 bool rights_admit(struct request *req)
@@ -67,14 +67,14 @@ bool rights_admit(struct request *req)
     if (log_is_due(&logged_ms))
         LOG_WARN("refusing clients, because users and acls may have changed",
                  "peer=%s reason=\"no controller answers this broker\"", req->conn->peer);
-    request_refuse(req, NULL);
+    request_refuse(req, nullptr);
     return false;
 }
 
 bool rights_allow_answer(struct request *req)
 {
     int16_t key = req->header.api_key;
-    return req->api == NULL || (key != API_FETCH && key != API_SHARE_FETCH) || !is_cut_off(req);
+    return req->api == nullptr || (key != API_FETCH && key != API_SHARE_FETCH) || !is_cut_off(req);
 }
 
 /* --- Connections --- */
@@ -83,7 +83,7 @@ bool rights_allow_answer(struct request *req)
 static bool only_administers(const struct conn *c)
 {
     LIST_FOR_EACH (req, &c->requests, struct request, link)
-        if (req->handler == NULL || !handler_administers(req->handler))
+        if (req->handler == nullptr || !handler_administers(req->handler))
             return false;
     return !list_is_empty(&c->requests);
 }
@@ -100,9 +100,9 @@ void rights_review(const struct server_parts *parts, struct net_thread *thread)
     int64_t wall_ms = self_wall_ms(parts->self);
     LIST_FOR_EACH (c, &thread->conns, struct conn, link) {
         struct tls *tls = listener_tls(c->listener);
-        if (tls != NULL && tls_has_revoked(tls, c->tls))
+        if (tls != nullptr && tls_has_revoked(tls, c->tls))
             conn_close(c, "its certificate is revoked");
-        else if (tls != NULL && is_client(c) && tls_conn_has_expired(c->tls, wall_ms))
+        else if (tls != nullptr && is_client(c) && tls_conn_has_expired(c->tls, wall_ms))
             conn_close(c, "its certificate has expired");
         else if (!holds(c, img) && only_administers(c))
             CONTAINER_OF(c->requests.prev, struct request, link)->close_after = true;

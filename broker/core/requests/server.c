@@ -92,16 +92,16 @@ struct sasl *listener_sasl(const struct listener *l)
 
 int32_t listener_node(const struct listener *l, const struct tls_conn *c)
 {
-    if (c == NULL)
+    if (c == nullptr)
         return -1;
     if (listener_is_controller(l))
         return tls_conn_node(c);
-    return l->nodes != NULL ? tls_node_behind(l->nodes, c) : -1;
+    return l->nodes != nullptr ? tls_node_behind(l->nodes, c) : -1;
 }
 
 const struct listener *server_listener(const struct server *s, int index)
 {
-    return index < s->count ? &s->listeners[index] : NULL;
+    return index < s->count ? &s->listeners[index] : nullptr;
 }
 
 const struct listener *server_http_listener(const struct server *s)
@@ -111,7 +111,7 @@ const struct listener *server_http_listener(const struct server *s)
 
 struct conns *server_conns(struct server *s)
 {
-    return atomic_load(&s->begun) ? &s->conns : NULL;
+    return atomic_load(&s->begun) ? &s->conns : nullptr;
 }
 
 int listener_connections(const struct listener *l)
@@ -132,7 +132,7 @@ void listener_left(const struct listener *l)
 
 struct strangers *listener_strangers(const struct listener *l)
 {
-    return l->sasl != NULL || l->tls != NULL ? &changeable(l)->strangers : NULL;
+    return l->sasl != nullptr || l->tls != nullptr ? &changeable(l)->strangers : nullptr;
 }
 
 void listener_count_login(const struct listener *l, enum login_end end)
@@ -155,7 +155,7 @@ const struct listener_address *listener_advertised(const struct config *c, const
     for (int i = 0; i < c->advertised_count; i++)
         if (strcasecmp(c->advertised[i].name, name) == 0)
             return &c->advertised[i];
-    return NULL;
+    return nullptr;
 }
 
 static struct listener *controller_listener(struct server *s)
@@ -223,7 +223,7 @@ static void hand_over(struct listener *l, int fd, struct tls_conn *tls)
         return;
     }
     atomic_fetch_add(&l->connections, 1);
-    if (listener_strangers(l) != NULL)
+    if (listener_strangers(l) != nullptr)
         atomic_fetch_add(&l->strangers.count, 1);
     struct accepted *a = mem_alloc(sizeof(*a));
     unsigned turn = atomic_fetch_add(&l->server->next_turn, 1);
@@ -248,7 +248,7 @@ static void accept_resume(evutil_socket_t fd, short what, void *arg)
     (void)fd, (void)what;
     struct listener *l = arg;
     for (int i = 0; i < l->sockets.count; i++) /* none if the server has stopped */
-        event_add(l->acceptable[i], NULL);
+        event_add(l->acceptable[i], nullptr);
 }
 
 static void accept_pause(struct listener *l, int64_t ms)
@@ -290,7 +290,7 @@ static void room_make(struct listener *l, int most)
 static int64_t room_find(struct listener *l)
 {
     const struct config *config = l->server->conns.parts.config;
-    if (listener_strangers(l) == NULL)
+    if (listener_strangers(l) == nullptr)
         return ACCEPTS_PER_TURN;
     int64_t half = MAX(connections_max(&l->server->conns) / 2, (int64_t)1);
     int64_t most = MIN(config_number(config, CONFIG_CONNECTIONS_BEFORE_LOGIN), half);
@@ -308,14 +308,14 @@ static void on_acceptable(evutil_socket_t fd, short what, void *arg)
     if (room <= 0)
         accept_pause(l, STRANGERS_LOOK_MS);
     for (int i = 0; i < ACCEPTS_PER_TURN && i < room; i++) {
-        int client = accept4(fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
+        int client = accept4(fd, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
         if (client >= 0 && descriptors_is_spare(client)) {
             close(client);
             client = -1;
             errno = EMFILE;
         }
         if (client >= 0) {
-            hand_over(l, client, NULL);
+            hand_over(l, client, nullptr);
             int64_t wait_ms = creation_wait_ms(l->server);
             if (wait_ms == 0)
                 continue;
@@ -350,7 +350,7 @@ static int access_open(const struct config *c, const struct listener_address *a,
 {
     const char *rules = config_listener_text(c, a->name, CONFIG_SSL_RULES);
     l->rules = principal_rules_new(rules);
-    if (l->rules == NULL) {
+    if (l->rules == nullptr) {
         LOG_ERROR("bad configuration value", "listener=%s key=%s value=\"%s\" right=\"%s\"",
                   a->name, config_name(CONFIG_SSL_RULES), rules,
                   "RULE:pattern/replacement/, DEFAULT, with commas between several");
@@ -425,7 +425,7 @@ static void idle_timer_start(struct server *s, int index)
     struct timeval every = {.tv_sec = every_ms / 1000, .tv_usec = every_ms % 1000 * 1000};
     struct event *timer =
         event_new(parts->net->threads[index].base, -1, EV_PERSIST, idle_check, parts);
-    CHECK(timer != NULL && event_add(timer, &every) == 0);
+    CHECK(timer != nullptr && event_add(timer, &every) == 0);
     s->idle_timers[index] = timer;
 }
 
@@ -446,7 +446,7 @@ static void part_start(void *arg)
         for (int k = 0; k < l->sockets.count; k++) {
             l->acceptable[k] = event_new(s->conns.parts.net->threads[part->index].base,
                                          l->sockets.fds[k], EV_READ | EV_PERSIST, on_acceptable, l);
-            CHECK(l->acceptable[k] != NULL && event_add(l->acceptable[k], NULL) == 0);
+            CHECK(l->acceptable[k] != nullptr && event_add(l->acceptable[k], nullptr) == 0);
         }
     }
 }
@@ -459,14 +459,14 @@ static void part_stop(void *arg)
     struct net_thread *t = &s->conns.parts.net->threads[part->index];
     for (int i = 0; is_accepting(part) && i < s->count; i++) {
         struct listener *l = &s->listeners[i];
-        for (int k = 0; k < l->sockets.count && l->acceptable[k] != NULL; k++)
+        for (int k = 0; k < l->sockets.count && l->acceptable[k] != nullptr; k++)
             event_free(l->acceptable[k]);
         addresses_listen_close(&l->sockets);
     }
-    if (s->idle_timers[part->index] != NULL)
+    if (s->idle_timers[part->index] != nullptr)
         event_free(s->idle_timers[part->index]);
     while (!list_is_empty(&t->conns))
-        conn_close(CONTAINER_OF(t->conns.next, struct conn, link), NULL);
+        conn_close(CONTAINER_OF(t->conns.next, struct conn, link), nullptr);
 }
 
 static void on_thread(struct server *s, int index, void (*run)(void *arg))
@@ -566,7 +566,7 @@ void server_accept(struct server *s)
     mutex_unlock(&s->lock);
     FOR_EACH (l, s->listeners, s->count) {
         FOR_EACH (fd, l->held.items, l->held.count)
-            hand_over(l, *fd, NULL);
+            hand_over(l, *fd, nullptr);
         vec_deinit(&l->held);
     }
 }
@@ -582,7 +582,7 @@ static void held_close(struct listener *l)
 static void held_take(struct listener *l, int fd)
 {
     for (int i = 0; i < BACKLOG; i++) {
-        int client = accept4(fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
+        int client = accept4(fd, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
         if (client < 0)
             return;
         if (l->held.count < HELD_MAX)

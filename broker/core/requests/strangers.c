@@ -54,7 +54,7 @@ static bool is_stuck(const struct conn *c, int64_t now_ms)
 {
     thread_assert(&NET);
     int64_t used_ms =
-        c->login != NULL ? login_used_ms(c->login, now_ms) : now_ms - c->last_active_ms;
+        c->login != nullptr ? login_used_ms(c->login, now_ms) : now_ms - c->last_active_ms;
     return used_ms > SLOW_MS ? !waits_for_node(c) : used_ms > SILENT_MS && is_silent(c->fd);
 }
 
@@ -65,12 +65,12 @@ static void make_room(void *arg)
     struct net_thread *thread = arg;
     int64_t now_ms = clock_monotonic_ms();
     LIST_FOR_EACH (c, &thread->conns, struct conn, link) {
-        if (c->stranger && c->login == NULL && tls_is_open(c->tls))
+        if (c->stranger && c->login == nullptr && tls_is_open(c->tls))
             strangers_leave(c); /* its handshake is done, and it needs no login */
         if (c->stranger && is_crowded(listener_strangers(c->listener)) && is_stuck(c, now_ms)) {
             strangers_count_end(c, STRANGER_NO_ROOM);
             strangers_leave(c);
-            conn_close(c, NULL);
+            conn_close(c, nullptr);
         }
     }
 }

@@ -40,7 +40,7 @@ static bool is_handed_over(const struct image *img, const struct awaited *a)
 {
     const struct image_topic *t = image_find_topic(img, a->topic);
     const struct image_partition *p = image_find_partition(t, a->partition);
-    return p != NULL && p->successor >= 0;
+    return p != nullptr && p->successor >= 0;
 }
 
 static void handovers_look(struct request *req)
@@ -48,12 +48,12 @@ static void handovers_look(struct request *req)
     thread_assert(&NET);
     struct submissions *s = req->state;
     struct image *img = quorum_image(req->parts->quorum);
-    while (s->handovers != NULL && !is_handed_over(img, s->handovers))
+    while (s->handovers != nullptr && !is_handed_over(img, s->handovers))
         s->handovers = s->handovers->next;
     image_unref(img);
     /* A client's time includes the way of the answer. */
     bool late = clock_monotonic_us() - req->start_us >= s->timeout_ms * 900;
-    if (s->handovers == NULL || late || req->abandoned)
+    if (s->handovers == nullptr || late || req->abandoned)
         request_when_everywhere(req, s->ready);
     else
         request_when_any(req, HANDOVER_LOOK_MS, handovers_look);
@@ -64,7 +64,7 @@ static void settle(struct request *req, struct submissions *s)
     thread_assert(&NET);
     if (--s->open > 0)
         return;
-    if (s->any && s->handovers != NULL)
+    if (s->any && s->handovers != nullptr)
         handovers_look(req);
     else if (s->any)
         request_when_everywhere(req, s->ready);
@@ -76,9 +76,9 @@ static void submitted(struct request *req, void *arg, enum error_code err, struc
 {
     struct submission *one = arg;
     one->all->any = one->all->any || err == ERR_NONE;
-    if (one->done != NULL) {
+    if (one->done != nullptr) {
         one->done(req, one->arg, err, value);
-    } else if (one->error_code != NULL) {
+    } else if (one->error_code != nullptr) {
         *one->error_code = (int16_t)err;
         *one->message = err == ERR_NONE ? SLICE_NULL : value;
     }

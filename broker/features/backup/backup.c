@@ -186,7 +186,7 @@ static int take_log(struct backup *b, struct backup_log *log)
     tally_begin(&b->tally, log);
     pause_keep(b);
     place_of_log(b->dir, log, to);
-    if (b->earlier != NULL) {
+    if (b->earlier != nullptr) {
         place_of_log(b->earlier, log, earlier);
         copy.earlier = earlier;
     }
@@ -271,11 +271,11 @@ static int finish(const struct backup *b)
         return err;
     err = write_checksum(b);
     if (err == 0)
-        err = SYNC(BACKUP_NAMES, fs_real.sync_dir(NULL, b->dir));
+        err = SYNC(BACKUP_NAMES, fs_real.sync_dir(nullptr, b->dir));
     if (err == 0)
-        err = fs_real.rename(NULL, b->unfinished, path);
+        err = fs_real.rename(nullptr, b->unfinished, path);
     if (err == 0)
-        err = SYNC(BACKUP_FINISHED, fs_real.sync_dir(NULL, b->dir));
+        err = SYNC(BACKUP_FINISHED, fs_real.sync_dir(nullptr, b->dir));
     return place_report(err, "write", path);
 }
 
@@ -305,7 +305,7 @@ int backup_run(const struct config *c, const char *dir, const char *earlier, bac
         err = open_sources(&b, node_id);
     if (err == 0)
         err = place_take(dir);
-    if (err == 0 && earlier != NULL && access(earlier, F_OK) != 0)
+    if (err == 0 && earlier != nullptr && access(earlier, F_OK) != 0)
         printf("There is no backup in %s, so everything is copied.\n", earlier);
     if (err == 0) {
         pause_begin(&b);

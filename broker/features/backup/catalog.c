@@ -14,7 +14,7 @@ void catalog_fill(struct catalog *c)
     FOR_EACH (o, c->all->list.items, c->all->list.count) {
         if (o->is_tail)
             continue;
-        if (map_find(&histories, MAP_KEY(o->needs_index)) == NULL)
+        if (map_find(&histories, MAP_KEY(o->needs_index)) == nullptr)
             map_put(&histories, MAP_KEY(o->needs_index), (void *)(histories.count + 1));
         int history = (int)(intptr_t)map_find(&histories, MAP_KEY(o->needs_index));
         vec_push(&c->list, ((struct catalog_entry){
@@ -80,7 +80,7 @@ int catalog_lacks_tell(const struct point_file *file, const char *topic)
     for (size_t i = 0; i <= file->logs.count && file->logs.count > 0; i++) {
         const struct point_log *log = &file->logs.items[i];
         enum manifest_lack lack = LACK_NONE;
-        if (i < file->logs.count && (topic == NULL || strcmp(log->topic, topic) == 0))
+        if (i < file->logs.count && (topic == nullptr || strcmp(log->topic, topic) == 0))
             lack = log->is_unfinished ? LACK_UNFINISHED
                                       : manifest_lack_of(buffer_slice(&log->saved.pieces));
         count += lack != LACK_NONE;
@@ -151,7 +151,7 @@ static int delete_others(const struct pruning *p)
     struct restore_objects points = {0}, tails = {0};
     char time[32];
     FOR_EACH (o, p->catalog.all->list.items, p->catalog.all->list.count) {
-        if (o->is_tail ? is_needed(p, o) : map_find(&p->kept, MAP_KEY(o)) != NULL)
+        if (o->is_tail ? is_needed(p, o) : map_find(&p->kept, MAP_KEY(o)) != nullptr)
             continue;
         vec_push(&(o->is_tail ? &tails : &points)->list, *o);
     }

@@ -51,7 +51,7 @@ static bool seems_later(const struct backup_cut *cut, const struct txn *t,
         return false;
     if (h->max_timestamp > written_ms + CLOCKS_APART_MS)
         return false; /* the leader's clock was wrong */
-    return h->max_timestamp >= taken_ms && (t == NULL || h->max_timestamp > t->updated_ms);
+    return h->max_timestamp >= taken_ms && (t == nullptr || h->max_timestamp > t->updated_ms);
 }
 
 /* Whether a batch of a transaction was written after the metadata was taken. */
@@ -65,24 +65,24 @@ static bool is_later(const struct backup_cut *cut, const struct txn *t,
     int64_t next = cut->metadata->next_producer_id;
     bool is_new = h->producer_id >= next &&
                   h->producer_id >> PRODUCER_RANGE_BITS == next >> PRODUCER_RANGE_BITS;
-    if (t != NULL ? h->producer_epoch > t->epoch : is_new)
+    if (t != nullptr ? h->producer_epoch > t->epoch : is_new)
         return true;
-    if (!batch_is_control(h) || (t != NULL && h->producer_epoch < t->epoch))
+    if (!batch_is_control(h) || (t != nullptr && h->producer_epoch < t->epoch))
         return false;
     /* Here start_ms is a number that grows with each transaction of an epoch. A producer that is
      * not in the metadata was forgotten before. */
     int64_t start_ms = batch_txn_start_ms(h);
     if (start_ms >= 0)
-        return t != NULL &&
+        return t != nullptr &&
                (start_ms > t->start_ms || (start_ms == t->start_ms && t->state == TXN_ONGOING));
     /* From version 2 on, each transaction has its own epoch. */
-    return (t == NULL || t->version < 2) && seems_later(cut, t, h, written_ms);
+    return (t == nullptr || t->version < 2) && seems_later(cut, t, h, written_ms);
 }
 
 /* txn_has_partition() knows only transactions that are not decided yet. */
 static bool will_be_ended(const struct txn *t, const struct backup_log *log)
 {
-    if (t == NULL || (t->state != TXN_ONGOING && !txn_is_ending(t->state)))
+    if (t == nullptr || (t->state != TXN_ONGOING && !txn_is_ending(t->state)))
         return false;
     FOR_EACH (p, t->partitions.items, t->partitions.count)
         if (p->partition == log->partition && uuid_equal(p->topic_id, log->topic_id))
@@ -100,8 +100,8 @@ int64_t cut_looks_back_to_ms(const struct txn *t, const struct backup_log *log)
 void cut_see_earlier(struct backup_cut *cut, const struct batch_header *h)
 {
     const struct txn *t =
-        batch_is_control(h) ? map_find(&cut->metadata->txns, MAP_KEY(h->producer_id)) : NULL;
-    if (t == NULL || !txn_is_ending(t->state) || h->producer_epoch != t->epoch)
+        batch_is_control(h) ? map_find(&cut->metadata->txns, MAP_KEY(h->producer_id)) : nullptr;
+    if (t == nullptr || !txn_is_ending(t->state) || h->producer_epoch != t->epoch)
         return;
     int64_t start_ms = batch_txn_start_ms(h);
     if (start_ms >= 0 ? start_ms == t->start_ms : h->max_timestamp >= t->updated_ms)
@@ -124,9 +124,10 @@ static void see_transactional(struct backup_cut *cut, const struct batch_header 
     } else if (h->records_count > 0) {
         /* A transaction of version 2 that is ending has raised the epoch already. Records with that
          * epoch belong to the next one. In version 1, those after its marker do. */
-        bool is_next = t != NULL && txn_is_ending(t->state) &&
-                       (t->version >= 2 ? h->producer_epoch == t->epoch
-                                        : map_find(&cut->ended, MAP_KEY(h->producer_id)) != NULL);
+        bool is_next =
+            t != nullptr && txn_is_ending(t->state) &&
+            (t->version >= 2 ? h->producer_epoch == t->epoch
+                             : map_find(&cut->ended, MAP_KEY(h->producer_id)) != nullptr);
         if (is_next || !will_be_ended(t, cut->log))
             map_put(&cut->unknown, MAP_KEY(h->producer_id), cut);
     }
@@ -154,7 +155,7 @@ struct backup_cut cut_of(const struct backup_file *first, const struct backup_fi
                          const struct backup_log *log)
 {
     const struct backup_log *same = backup_file_find(first, log->topic, log->partition);
-    bool known = same != NULL && uuid_equal(same->topic_id, log->topic_id);
+    bool known = same != nullptr && uuid_equal(same->topic_id, log->topic_id);
     int64_t pause = backup_file_pause(own, own->node_id);
     return (struct backup_cut){.metadata = first,
                                .log = log,

@@ -26,14 +26,14 @@ struct download {
 
 static struct slice key_of(const struct download_range *range)
 {
-    return range->tail != NULL ? MAP_KEY(range->tail) : MAP_KEY(range->object);
+    return range->tail != nullptr ? MAP_KEY(range->tail) : MAP_KEY(range->object);
 }
 
 static struct download download_of(const struct download_range *range, size_t number)
 {
     struct download o = {.stored = range->stored, .number = number, .fd = -1};
     struct tier_place place = {o.stored->prefix, range->log->topic_id, range->log->partition};
-    if (range->tail != NULL)
+    if (range->tail != nullptr)
         restore_object_key(place.prefix, range->tail, o.call.key);
     else
         tier_entry_key(&place, range->object, o.call.key);
@@ -45,7 +45,7 @@ static struct download download_of(const struct download_range *range, size_t nu
 void downloads_want(struct downloads *d, const struct download_range *range)
 {
     struct download *o = map_find(&d->by_object, key_of(range));
-    if (o == NULL) {
+    if (o == nullptr) {
         o = mem_alloc(sizeof(*o));
         *o = download_of(range, d->list.count);
         map_put(&d->by_object, key_of(range), o);
@@ -97,10 +97,10 @@ static void file_remove(struct downloads *d, struct download *o)
 {
     await(o);
     file_close(d, o);
-    if (o->call.path != NULL)
+    if (o->call.path != nullptr)
         unlink(o->call.path);
     free((char *)o->call.path);
-    o->call.path = NULL;
+    o->call.path = nullptr;
     store_call_deinit(&o->call);
 }
 
@@ -122,10 +122,10 @@ static int show(const struct download *o, const struct download_range *range,
     size_t size = (size_t)range->size;
     uint8_t small[MAPPED_MIN];
     if (size < MAPPED_MIN)
-        return fs_real.read(NULL, (struct fs_file){o->fd}, small, size, at) == range->size
+        return fs_real.read(nullptr, (struct fs_file){o->fd}, small, size, at) == range->size
                    ? use(arg, slice_of(small, size))
                    : place_report(-EIO, "read", o->call.path);
-    uint8_t *bytes = mmap(NULL, (size_t)o->call.size, PROT_READ, MAP_PRIVATE, o->fd, 0);
+    uint8_t *bytes = mmap(nullptr, (size_t)o->call.size, PROT_READ, MAP_PRIVATE, o->fd, 0);
     if (bytes == MAP_FAILED)
         return place_report(-errno, "read", o->call.path);
     int err = use(arg, slice_of(bytes + at, size));
@@ -137,8 +137,8 @@ static int show(const struct download *o, const struct download_range *range,
 int downloads_take(struct downloads *d, const struct download_range *range, bool wanted,
                    int (*use)(void *arg, struct slice bytes), void *arg)
 {
-    struct download single, *o = wanted ? map_find(&d->by_object, key_of(range)) : NULL;
-    if (o != NULL) {
+    struct download single, *o = wanted ? map_find(&d->by_object, key_of(range)) : nullptr;
+    if (o != nullptr) {
         run_ahead(d, o->number);
     } else {
         single = download_of(range, d->list.count);

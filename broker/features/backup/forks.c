@@ -17,7 +17,7 @@ void forks_note(struct forks *f, struct slice partition, struct fork seen)
     struct lasts *lasts = map_find(&f->by_partition, partition);
     if (seen.range.size == 0)
         return;
-    if (lasts == NULL) {
+    if (lasts == nullptr) {
         lasts = mem_zalloc(sizeof(*lasts));
         map_put(&f->by_partition, partition, lasts);
     }
@@ -60,7 +60,7 @@ int64_t forks_end(const struct forks *f, const struct point_log *log, const char
     struct piece_key key = {log->topic_id, log->partition};
     const struct lasts *lasts = map_find(&f->by_partition, MAP_KEY(key));
     int64_t end = 0;
-    if (lasts == NULL)
+    if (lasts == nullptr)
         return 0;
     FOR_EACH (last, lasts->list.items, lasts->list.count)
         if (last->end_offset > end && is_foreign(last, log, path))

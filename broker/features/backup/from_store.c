@@ -34,7 +34,7 @@ struct coming {
 
 bool from_store_is_url(const char *text)
 {
-    return strstr(text, "://") != NULL || folder_store_exists(text);
+    return strstr(text, "://") != nullptr || folder_store_exists(text);
 }
 
 /* --- Before anything is written --- */
@@ -57,8 +57,8 @@ static int check_options(const struct coming *k)
 {
     const struct restore_options *o = k->options;
     const struct config *c = k->config;
-    const char *wrong = NULL;
-    if (o->first != NULL || o->with.count > 0 || o->uncut_compacted)
+    const char *wrong = nullptr;
+    if (o->first != nullptr || o->with.count > 0 || o->uncut_compacted)
         wrong = "--first, --with and --accept compacted-transactions are only for the backups of "
                 "single nodes";
     else if (o->nodes.list.count == 0 && (!c->is_broker || !c->is_controller))
@@ -69,9 +69,9 @@ static int check_options(const struct coming *k)
         wrong = "--nodes lacks this node. Start it with empty folders after the restore";
     else if (k->node_id == k->first_id && !c->is_controller)
         wrong = "the first of --nodes gets the metadata, so it must be a controller";
-    if (wrong != NULL)
+    if (wrong != nullptr)
         fprintf(stderr, "millrace: %s\n", wrong);
-    return wrong != NULL ? -EINVAL : 0;
+    return wrong != nullptr ? -EINVAL : 0;
 }
 
 /* `found` is the result of moment_find(). */
@@ -208,7 +208,7 @@ static void newer_seen(void *arg, const struct restore_object *tail, const struc
 {
     struct coming *k = arg;
     struct rebuild *r = map_find(&k->m.by_key, MAP_KEY(piece->key));
-    if (r != NULL && k->options->choice.at_ms == 0 && piece->end_offset > r->needed_end)
+    if (r != nullptr && k->options->choice.at_ms == 0 && piece->end_offset > r->needed_end)
         rebuild_add(r, &(struct rebuild_source){.stored = &k->tier, .tail = tail, .piece = *piece});
 }
 
@@ -255,7 +255,8 @@ static int find_sources(struct coming *k)
     k->m.parts.uncut = k->options->uncut;
     if (err != 0 || !k->m.is_backup)
         return err != 0 ? err : check_heads(k);
-    if (k->m.file.store_id[0] == '\0' || k->options->take_over == NULL || k->options->store_is_lost)
+    if (k->m.file.store_id[0] == '\0' || k->options->take_over == nullptr ||
+        k->options->store_is_lost)
         return 0;
     return store_is_wanted(k->config) ? use_tier(k) : do_without_tier(k);
 }
@@ -304,7 +305,7 @@ static int read_logs(struct coming *k)
                          &(struct backup_log){.topic = log->topic, .partition = log->partition},
                          dir);
         progress_show((int64_t)i, (int64_t)count, "%s-%d", log->topic, log->partition);
-        err = rebuild_run(&k->m.logs[i], &k->m.parts, dry ? NULL : dir) ?: err;
+        err = rebuild_run(&k->m.logs[i], &k->m.parts, dry ? nullptr : dir) ?: err;
     }
     progress_clear();
     downloads_deinit(&k->m.downloads);
@@ -327,7 +328,7 @@ static void print_log(const struct coming *k, const struct rebuild *r)
         printf("%s is not tiered, and comes back empty.\n", log->topic);
     else if (first && !r->has_records)
         printf("%s had stopped its uploads, and comes back with what the store has.\n", log->topic);
-    else if (first && k->options->dry_run && k->options->take_over != NULL)
+    else if (first && k->options->dry_run && k->options->take_over != nullptr)
         printf("%s comes back.\n", log->topic);
     if (r->has_records && log->log_end_offset < r->newest_end)
         printf("%s-%d ends at offset %" PRId64 ", not %" PRId64 ": %s.\n", log->topic,
@@ -340,7 +341,7 @@ static void print_log(const struct coming *k, const struct rebuild *r)
 static void print_brokers(const struct coming *k)
 {
     const struct point_file *file = &k->m.file;
-    if (k->options->take_over == NULL || k->options->brokers.list.count > 0 ||
+    if (k->options->take_over == nullptr || k->options->brokers.list.count > 0 ||
         file->brokers.count < 2)
         return;
     printf("The cluster needs the brokers");
@@ -360,8 +361,8 @@ static void print_summary(const struct coming *k)
         longer += m->is_backup && r->log->log_end_offset > r->needed_end;
         print_log(k, r);
     }
-    FOR_EACH (gone, m->file.gone.items, k->options->take_over != NULL ? m->file.gone.count : 0)
-        if (gone->name != NULL)
+    FOR_EACH (gone, m->file.gone.items, k->options->take_over != nullptr ? m->file.gone.count : 0)
+        if (gone->name != nullptr)
             printf("The deleted topic %s cannot be undeleted after a restore.\n", gone->name);
     time_text(m->point->written_ms, taken);
     time_text(m->newest_ms, newest);
@@ -374,7 +375,7 @@ static void print_summary(const struct coming *k)
         printf("Other records reach up to %s.\n", newest);
     if (longer > 0)
         printf("%" PRId64 " partitions have newer records from the tier's store.\n", longer);
-    if (k->options->take_over != NULL)
+    if (k->options->take_over != nullptr)
         printf("For the restored records, retention.ms counts from the restore.\n");
     print_brokers(k);
     if (k->options->dry_run)
@@ -449,17 +450,17 @@ int from_store_run(const struct config *c, const struct restore_options *o)
                        .node_id = (int32_t)config_number(c, CONFIG_NODE_ID),
                        .read_only = o->read_only,
                        .m.choice = o->choice};
-    bool on_node = o->take_over != NULL;
+    bool on_node = o->take_over != nullptr;
     k.first_id = o->nodes.list.count > 0 ? o->nodes.list.items[0] : k.node_id;
     int err = on_node ? check_options(&k) : 0;
     if (err == 0) {
-        err = moment_find(&k.m, o->store != NULL ? o->store : c, o->dir);
+        err = moment_find(&k.m, o->store != nullptr ? o->store : c, o->dir);
         err = on_node ? check_url(&k, err) : err;
     }
     if (err == 0 && !o->dry_run && (err = places_init(&k.places, c)) == 0)
         err = places_take(&k.places);
     if (err == 0)
-        err = moment_load(&k.m, o->dry_run ? NULL : k.places.log_dirs.items[0]);
+        err = moment_load(&k.m, o->dry_run ? nullptr : k.places.log_dirs.items[0]);
     if (err == 0 && on_node)
         err = moment_check_whole(&k.m) ?: kept_topics_find(&k);
     if (err == 0 && !o->dry_run)

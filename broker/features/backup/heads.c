@@ -16,10 +16,11 @@ static bool is_listed(const struct heads *w, const struct tier_entry *e)
 {
     const struct tier_entry *first = w->listed.list.items;
     size_t count = w->listed.list.count;
-    const struct tier_entry *at = count > 0 ? bsearch(e, first, count, sizeof(*e), by_end) : NULL;
-    while (at != NULL && at > first && by_end(at - 1, e) == 0)
+    const struct tier_entry *at =
+        count > 0 ? bsearch(e, first, count, sizeof(*e), by_end) : nullptr;
+    while (at != nullptr && at > first && by_end(at - 1, e) == 0)
         at--;
-    for (; at != NULL && at < first + count && by_end(at, e) == 0; at++)
+    for (; at != nullptr && at < first + count && by_end(at, e) == 0; at++)
         if (tier_entry_is(at, e))
             return true;
     return false;
@@ -79,7 +80,7 @@ static int walk_entries(struct heads *w, struct slice entries, int level_end)
         w->bytes += e.level == 0 ? e.bytes : 0;
         if (found == 0 && e.level > 0 && w->trusts_pages)
             continue;
-        if (found == 0 && e.level == 0 && w->found != NULL)
+        if (found == 0 && e.level == 0 && w->found != nullptr)
             vec_push(&w->found->list, e);
         if (found == 0 && (e.level > 0 || w->reads_all))
             found = read_index(w, &e, &call);

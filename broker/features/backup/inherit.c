@@ -126,7 +126,7 @@ static void last_take(struct inheriting *k, struct map *tail_ids)
     FOR_EACH (of, k->s->last.logs.items, k->s->last.logs.count) {
         struct piece_key key = {of->topic_id, of->partition};
         struct saved_log *log = map_find(&k->s->logs, MAP_KEY(key));
-        if (log == NULL)
+        if (log == nullptr)
             continue;
         log->manifest = manifest_decode(buffer_slice(&of->saved.pieces));
         log->start_offset = of->saved.start_offset;
@@ -141,7 +141,7 @@ static void log_check(struct inheriting *k, const struct point_log *of, struct s
 {
     FOR_EACH (p, log->manifest.pieces.items, log->manifest.pieces.count) {
         int64_t link = manifest_link(p);
-        if (map_find(&k->sound, MAP_KEY(link)) != NULL)
+        if (map_find(&k->sound, MAP_KEY(link)) != nullptr)
             continue;
         fprintf(stderr,
                 "millrace: the last backup has lost records of %s-%d, so that is copied again\n",
@@ -163,11 +163,11 @@ static void log_continue(struct inheriting *k, struct saved_log *log)
 {
     struct manifest *m = &log->manifest;
     struct follower *f = follower_take(k, log, MANIFEST_NO_LINK);
-    if (f != NULL)
+    if (f != nullptr)
         saved_log_clear(log, 0);
     else if (m->pieces.count > 0)
         f = follower_take(k, log, manifest_last_link(m));
-    for (; f != NULL; f = follower_take(k, log, manifest_last_link(m))) {
+    for (; f != nullptr; f = follower_take(k, log, manifest_last_link(m))) {
         vec_push(&m->pieces, f->is);
         m->last_crc = f->last_crc;
         m->last_epoch = f->is.piece.leader_epoch;
@@ -187,7 +187,7 @@ int inherit_run(struct saving *s, const struct point_file *file, bool from_last)
     if (from_last)
         last_take(&k, &tail_ids);
     FOR_EACH (o, s->all.list.items, s->all.list.count) {
-        bool is_old = map_find(&tail_ids, MAP_KEY(o->needs_index)) != NULL;
+        bool is_old = map_find(&tail_ids, MAP_KEY(o->needs_index)) != nullptr;
         if (!o->is_tail || o->is_cut || (!is_old && o->index < s->number))
             continue;
         vec_push(&tails.list, *o);

@@ -87,7 +87,7 @@ int64_t manifest_last_link(const struct manifest *m)
 bool manifest_has_tails(const struct manifest *m, const struct map *tails)
 {
     FOR_EACH (p, m->pieces.items, m->pieces.count)
-        if (map_find(tails, MAP_KEY(p->tail_id)) == NULL)
+        if (map_find(tails, MAP_KEY(p->tail_id)) == nullptr)
             return false;
     return true;
 }

@@ -18,7 +18,7 @@ int moment_enter(struct moment *m, const char *folder)
     struct stored *s = &m->stored;
     snprintf(s->prefix, sizeof(s->prefix), "%.*s", TIER_PREFIX_SIZE - 1, folder);
     int err = stored_list_points(s, &m->all);
-    m->is_backup = err == 0 && stored_newest_point(&m->all) == NULL;
+    m->is_backup = err == 0 && stored_newest_point(&m->all) == nullptr;
     if (!m->is_backup)
         return err;
     snprintf(s->prefix, sizeof(s->prefix), "%.*s" BACKUPS_FOLDER, TIER_PREFIX_SIZE - 1, folder);
@@ -45,10 +45,10 @@ static void cluster_tell(struct moment *m)
 
 static int clusters_refuse(struct moment *m)
 {
-    (void)!scratch_make(NULL, m->scratch);
+    (void)!scratch_make(nullptr, m->scratch);
     fprintf(stderr, "millrace: the store has several clusters. Choose one:\n");
     FOR_EACH (folder, m->clusters.list.items, m->clusters.list.count)
-        if (moment_enter(m, folder->text) == 0 && stored_newest_point(&m->all) != NULL)
+        if (moment_enter(m, folder->text) == 0 && stored_newest_point(&m->all) != nullptr)
             cluster_tell(m);
     return -EINVAL;
 }
@@ -62,7 +62,7 @@ static int find_cluster(struct moment *m)
         struct slice folder = slice_from_text(key->text);
         if (err == 0 && folder.size < TIER_PREFIX_SIZE && folder.data[folder.size - 1] == '/' &&
             !slice_equals_text(folder, "lost+found/") && (err = moment_enter(m, key->text)) == 0 &&
-            stored_newest_point(&m->all) != NULL)
+            stored_newest_point(&m->all) != nullptr)
             vec_push(&m->clusters.list, *key);
     }
     vec_deinit(&folders.list);
@@ -74,7 +74,7 @@ int moment_find(struct moment *m, const struct config *c, const char *url)
 {
     struct store_key folder = {0};
     const char *id = m->choice.cluster_id ?: config_text(c, CONFIG_CLUSTER_ID);
-    bool named = id != NULL && *id != '\0';
+    bool named = id != nullptr && *id != '\0';
     tier_prefix(slice_from_text(named ? id : ""), folder.text);
     if (named)
         vec_push(&m->clusters.list, folder);
@@ -85,7 +85,7 @@ int moment_find(struct moment *m, const struct config *c, const char *url)
         err = moment_enter(m, m->clusters.list.items[0].text);
     if (m->choice.owner != 0)
         restore_points_keep_own(&m->all, m->choice.owner);
-    if (err != 0 || stored_newest_point(&m->all) != NULL)
+    if (err != 0 || stored_newest_point(&m->all) != nullptr)
         return err;
     fprintf(stderr,
             "millrace: %s has no backup and no restore point%s. Brokers write restore points while "
@@ -142,18 +142,18 @@ static bool has_topic(const struct moment *m)
 /* Names backups that people may have meant instead. */
 static void others_tell(const struct moment *m)
 {
-    const struct restore_object *next = NULL, *other = NULL;
+    const struct restore_object *next = nullptr, *other = nullptr;
     char time[32];
     FOR_EACH (o, m->all.list.items, m->is_backup ? m->all.list.count : 0) {
-        if (!o->is_tail && o > m->point && next == NULL && o->written_ms > m->choice.at_ms)
+        if (!o->is_tail && o > m->point && next == nullptr && o->written_ms > m->choice.at_ms)
             next = o;
         if (!o->is_tail && o < m->point && o->needs_index != m->point->needs_index)
             other = o;
     }
-    if (m->choice.at_ms > 0 && next != NULL) {
+    if (m->choice.at_ms > 0 && next != nullptr) {
         time_text(next->written_ms, time);
         fprintf(stderr, "millrace: the next later backup is of %s\n", time);
-    } else if (m->choice.at_ms == 0 && other != NULL) {
+    } else if (m->choice.at_ms == 0 && other != nullptr) {
         time_text(other->written_ms, time);
         fprintf(stderr,
                 "millrace: the backup of %s is of another history, and may have other records. "
@@ -178,12 +178,12 @@ static int choose(struct moment *m)
         }
         int err = read_point(m);
         if (err == -EBADMSG ? ++damaged == DAMAGED_MAX
-                            : err != 0 || m->choice.topic == NULL || has_topic(m))
+                            : err != 0 || m->choice.topic == nullptr || has_topic(m))
             return err;
     }
     if (damaged == 0)
         fprintf(stderr, "millrace: %s has nothing%s%s%s. See `millrace backup list`\n",
-                m->stored.url, m->choice.topic != NULL ? " with the topic " : "",
+                m->stored.url, m->choice.topic != nullptr ? " with the topic " : "",
                 m->choice.topic ?: "", m->choice.at_ms > 0 ? " from that time or before" : "");
     return -ENOENT;
 }
@@ -245,7 +245,7 @@ static void gather_backup(struct moment *m)
                                             .tail = map_find(&tails, MAP_KEY(p->tail_id)),
                                             .piece = p->piece,
                                             .is_named = true};
-            if (source.tail != NULL)
+            if (source.tail != nullptr)
                 rebuild_add(r, &source);
         }
         vec_deinit(&manifest.pieces);
@@ -260,7 +260,7 @@ static void piece_seen(void *arg, const struct restore_object *tail, const struc
 {
     struct moment *m = arg;
     struct rebuild *r = map_find(&m->by_key, MAP_KEY(piece->key));
-    if (r == NULL || !r->log->tiered ||
+    if (r == nullptr || !r->log->tiered ||
         (tail->owner != 0 && m->point->owner != 0 && tail->owner != m->point->owner))
         return;
     if (m->choice.at_ms == 0)
@@ -316,7 +316,7 @@ void moment_deinit(struct moment *m)
 {
     downloads_deinit(&m->downloads);
     scratch_remove(m->scratch);
-    FOR_EACH (r, m->logs, m->logs != NULL ? m->file.logs.count : 0)
+    FOR_EACH (r, m->logs, m->logs != nullptr ? m->file.logs.count : 0)
         vec_deinit(&r->sources);
     free(m->logs);
     map_deinit(&m->by_key);

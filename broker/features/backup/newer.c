@@ -26,10 +26,10 @@ static void piece_seen(void *arg, const struct restore_object *tail, const struc
     bool same = tail->generation == n->file->generation;
     if (piece->kind == PIECE_LEFT_OUT)
         return;
-    struct download_range range = {n->stored, tail, NULL, NULL, piece->position, piece->size};
+    struct download_range range = {n->stored, tail, nullptr, nullptr, piece->position, piece->size};
     upload_note(n, MAP_KEY(piece->key),
                 (struct fork){tail->generation, piece->end_offset, piece->leader_epoch, range});
-    if (same && n->each != NULL)
+    if (same && n->each != nullptr)
         n->each(n->arg, tail, piece);
     if ((!same || tail->index > n->file->applied_index) && piece->end_offset > piece->start_offset)
         end_note(n, MAP_KEY(piece->key), piece->end_offset);
@@ -55,7 +55,8 @@ static int objects_find(struct newer *n)
         struct point_log log = {.tiered = true};
         if (err == 0 && strlen(folder->text) == at + UUID_TEXT_SIZE &&
             uuid_from_text(slice_of(folder->text + at, UUID_TEXT_SIZE - 1), &log.topic_id) == 0 &&
-            map_find(&s->listed, MAP_KEY(log.topic_id)) == NULL && !is_gone(n->file, log.topic_id))
+            map_find(&s->listed, MAP_KEY(log.topic_id)) == nullptr &&
+            !is_gone(n->file, log.topic_id))
             err = stored_list_objects(s, &log, 1);
     }
     vec_deinit(&folders.list);

@@ -54,7 +54,7 @@ int place_take(const char *dir)
 {
     int err = fs_make_path(dir, 0700);
     if (err == 0)
-        err = fs_real.list(NULL, dir, refuse_name, NULL);
+        err = fs_real.list(nullptr, dir, refuse_name, nullptr);
     if (err != -ENOTEMPTY)
         return place_report(err, "write to", dir);
     fprintf(stderr, "millrace: %s must be new or empty. Nothing is ever overwritten\n", dir);
@@ -105,10 +105,10 @@ int places_restore_end(const struct places *p)
         char path[FS_PATH_MAX];
         const char *dir = p->log_dirs.items[i];
         snprintf(path, sizeof(path), "%s/" FOLDER_RESTORING, dir);
-        err = SYNC(RESTORED_NAMES, fs_real.sync_dir(NULL, dir)); /* the names of the logs */
+        err = SYNC(RESTORED_NAMES, fs_real.sync_dir(nullptr, dir)); /* the names of the logs */
         if (err == 0)
-            err = fs_real.remove(NULL, path);
-        place_report(err = err == 0 ? SYNC(RESTORE_ENDED, fs_real.sync_dir(NULL, dir)) : err,
+            err = fs_real.remove(nullptr, path);
+        place_report(err = err == 0 ? SYNC(RESTORE_ENDED, fs_real.sync_dir(nullptr, dir)) : err,
                      "remove", path);
     }
     return err;
@@ -118,7 +118,7 @@ static int remove_restored(void *dir, const char *name)
 {
     char path[FS_PATH_MAX];
     snprintf(path, sizeof(path), "%s/%s", (const char *)dir, name);
-    if (refuse_name(NULL, name) == 0 || strcmp(name, FOLDER_RESTORING) == 0 || unlink(path) == 0)
+    if (refuse_name(nullptr, name) == 0 || strcmp(name, FOLDER_RESTORING) == 0 || unlink(path) == 0)
         return 0;
     return partition_folder_remove(&fs_real, path);
 }
@@ -127,7 +127,7 @@ void places_restore_undo(const struct places *p)
 {
     int err = 0;
     FOR_EACH (dir, p->log_dirs.items, p->log_dirs.count)
-        err = err != 0 ? err : fs_real.list(NULL, *dir, remove_restored, *dir);
+        err = err != 0 ? err : fs_real.list(nullptr, *dir, remove_restored, *dir);
     if (err != 0 || places_restore_end(p) != 0)
         fprintf(stderr, "millrace: empty this node's folders before you try again\n");
 }
@@ -147,10 +147,10 @@ int places_sync(const struct places *p)
 
 int scratch_make(const char *parent, char dir[SCRATCH_SIZE])
 {
-    bool is_default = parent == NULL;
-    parent = parent != NULL ? parent : getenv("TMPDIR");
-    snprintf(dir, SCRATCH_SIZE, "%s/millrace.XXXXXX", parent != NULL ? parent : "/tmp");
-    int err = mkdtemp(dir) != NULL ? 0 : place_report(-errno, "create", dir);
+    bool is_default = parent == nullptr;
+    parent = parent != nullptr ? parent : getenv("TMPDIR");
+    snprintf(dir, SCRATCH_SIZE, "%s/millrace.XXXXXX", parent != nullptr ? parent : "/tmp");
+    int err = mkdtemp(dir) != nullptr ? 0 : place_report(-errno, "create", dir);
     if (err != 0 && is_default)
         fprintf(stderr, "millrace: set TMPDIR to a folder in which this user may write\n");
     if (err != 0)

@@ -78,21 +78,21 @@ ORDER_BY(by_base, struct rebuild_source, piece.base_offset)
 /* After an unclean election, the later leader's records count. A tail is fetched anyway. */
 static int64_t rank(const struct rebuild_source *s)
 {
-    return s->is_named ? INT64_MAX : 2 * (int64_t)s->piece.leader_epoch + (s->tail != NULL);
+    return s->is_named ? INT64_MAX : 2 * (int64_t)s->piece.leader_epoch + (s->tail != nullptr);
 }
 
 /* Returns the best one that has next_offset and was not tried yet, or NULL. */
 static struct rebuild_source *source_next(struct building *b)
 {
-    struct rebuild_source *all = b->r->sources.items, *best = NULL;
+    struct rebuild_source *all = b->r->sources.items, *best = nullptr;
     size_t count = b->next_offset < b->r->newest_end ? b->r->sources.count : 0;
     while (b->passed < count && all[b->passed].piece.end_offset <= b->next_offset)
         b->passed++;
     for (size_t i = b->passed; i < count && all[i].piece.base_offset <= b->next_offset; i++)
         if (!all[i].is_used && b->next_offset < all[i].piece.end_offset &&
-            (best == NULL || rank(&all[i]) > rank(best)))
+            (best == nullptr || rank(&all[i]) > rank(best)))
             best = &all[i];
-    if (best != NULL)
+    if (best != nullptr)
         best->is_used = true;
     return best;
 }
@@ -125,8 +125,8 @@ static int segment_close(struct building *b)
         return 0;
     int err = segment_write(b);
     if (err == 0 && b->is_front)
-        err = SYNC(REBUILT_SEGMENT, fs_real.sync(NULL, b->segment));
-    fs_real.close(NULL, b->segment);
+        err = SYNC(REBUILT_SEGMENT, fs_real.sync(nullptr, b->segment));
+    fs_real.close(nullptr, b->segment);
     b->segment = FS_FILE_NONE;
     return err;
 }
@@ -136,14 +136,14 @@ static int segment_open(struct building *b, int64_t base_offset)
     char path[FS_PATH_MAX + 32];
     bool is_first = b->r->bytes == 0 && !b->is_front;
     int err = segment_close(b);
-    if (err == 0 && is_first && (err = fs_real.make_dir(NULL, b->dir)) == 0)
+    if (err == 0 && is_first && (err = fs_real.make_dir(nullptr, b->dir)) == 0)
         err = partition_metadata_put(&fs_real, b->dir, b->r->log->topic_id, 0);
     if (err == 0 && is_first && base_offset < b->r->log->start_offset)
         err = log_copy_set_start(&fs_real, b->dir, b->r->log->start_offset);
     snprintf(path, sizeof(path), "%s/%020" PRId64 ".log", b->dir, base_offset);
     b->segment_offset = base_offset;
     b->segment_bytes = 0;
-    return err == 0 ? fs_real.open(NULL, path, FS_CREATE_NEW, &b->segment) : err;
+    return err == 0 ? fs_real.open(nullptr, path, FS_CREATE_NEW, &b->segment) : err;
 }
 
 /* A node takes a gap between segments for lost records. So each begins where the last one ends. */
@@ -163,7 +163,7 @@ static int batch_write(struct building *b, struct slice batch, const struct batc
 
 static int batch_take(struct building *b, struct slice batch, const struct batch_header *h)
 {
-    int err = b->dir != NULL ? batch_write(b, batch, h) : 0;
+    int err = b->dir != nullptr ? batch_write(b, batch, h) : 0;
     cut_see(&b->cut, h, b->now_ms);
     if (batch_is_control(h))
         map_remove(&b->open, MAP_KEY(h->producer_id));
@@ -173,7 +173,7 @@ static int batch_take(struct building *b, struct slice batch, const struct batch
     b->next_offset = batch_next_offset(h);
     b->epoch = h->leader_epoch;
     b->r->bytes += (int64_t)batch.size;
-    return err == 0 && b->parts->each != NULL ? b->parts->each(b->parts->arg, batch, h) : err;
+    return err == 0 && b->parts->each != nullptr ? b->parts->each(b->parts->arg, batch, h) : err;
 }
 
 void rebuild_filler(struct buffer *out, int64_t offset, int64_t end_offset, int32_t leader_epoch)
@@ -241,7 +241,7 @@ static int gap_fill(struct building *b, int64_t end_offset)
             b->r->log->topic, b->r->log->partition, b->next_offset, end_offset - 1,
             b->open.count > 0 ? ", and the transactions that were open there" : "");
     while (err == 0 && b->open.count > 0) {
-        const struct map_entry *open = map_next(&b->open, NULL);
+        const struct map_entry *open = map_next(&b->open, nullptr);
         struct buffer marker = {0};
         int64_t producer_id;
         memcpy(&producer_id, open->key.data, sizeof(producer_id));
@@ -265,7 +265,7 @@ static int append(void *arg, struct slice rest)
     struct slice batch;
     struct batch_header h;
     int err = 0;
-    if (s->tail != NULL && crc32c(0, rest.data, rest.size) != s->piece.crc)
+    if (s->tail != nullptr && crc32c(0, rest.data, rest.size) != s->piece.crc)
         return 0;
     while (err == 0 && rest.size > 0) {
         if (batch_next(&rest, &batch, &h) <= 0 || !batch_crc_matches(batch) ||
@@ -282,7 +282,7 @@ static int append(void *arg, struct slice rest)
         if ((err = bridge(b, &h)) == 0)
             err = batch_take(b, batch, &h);
     }
-    if (s->is_named && s->object != NULL) /* compaction may have removed its last batches */
+    if (s->is_named && s->object != nullptr) /* compaction may have removed its last batches */
         b->next_offset = MAX(b->next_offset, s->piece.end_offset);
     return err;
 }
@@ -294,7 +294,7 @@ static int source_take(struct building *b, struct rebuild_source *s)
     struct download_range range = range_of(b->r, s);
     b->source = s;
     int err = downloads_take(b->parts->downloads, &range, s->is_wanted, append, b);
-    b->source = NULL;
+    b->source = nullptr;
     return err;
 }
 
@@ -333,13 +333,13 @@ static int gather(struct building *b)
     int err = look_back(b);
     while (err == 0) {
         struct rebuild_source *s = source_next(b);
-        if (s == NULL && gap_end(b) - b->next_offset < MAX((int64_t)b->open.count, (int64_t)1))
+        if (s == nullptr && gap_end(b) - b->next_offset < MAX((int64_t)b->open.count, (int64_t)1))
             break;
-        err = s != NULL ? source_take(b, s) : gap_fill(b, gap_end(b));
+        err = s != nullptr ? source_take(b, s) : gap_fill(b, gap_end(b));
     }
     map_deinit(&b->open);
     /* A node takes a missing folder for a lost disk. */
-    if (err == 0 && b->dir != NULL && b->r->bytes == 0 && !b->is_front)
+    if (err == 0 && b->dir != nullptr && b->r->bytes == 0 && !b->is_front)
         err = place_report(segment_open(b, b->next_offset), "write in", b->dir);
     int closed = place_report(segment_close(b), "write in", b->dir);
     buffer_deinit(&b->unwritten);
@@ -376,11 +376,11 @@ static void sources_sort(struct rebuild *r)
 /* Uses the sources as if all were sound. */
 static struct building follow(struct rebuild *r, const struct rebuild_parts *parts)
 {
-    struct building b = building_of(r, parts, NULL, NULL);
+    struct building b = building_of(r, parts, nullptr, nullptr);
     for (const struct rebuild_source *s;
-         (s = source_next(&b)) != NULL || gap_end(&b) > b.next_offset;) {
-        b.next_offset = s != NULL ? MIN(s->piece.end_offset, r->newest_end) : gap_end(&b);
-        r->bytes += s != NULL ? s->piece.size : 0;
+         (s = source_next(&b)) != nullptr || gap_end(&b) > b.next_offset;) {
+        b.next_offset = s != nullptr ? MIN(s->piece.end_offset, r->newest_end) : gap_end(&b);
+        r->bytes += s != nullptr ? s->piece.size : 0;
     }
     return b;
 }
@@ -429,8 +429,9 @@ int rebuild_run(struct rebuild *r, const struct rebuild_parts *parts, const char
         return -EINVAL;
     }
     r->bytes = b.cut.bytes;
-    return dir == NULL ? 0
-                       : place_report(log_copy_shorten(&fs_real, dir, r->bytes), "write in", dir);
+    return dir == nullptr
+               ? 0
+               : place_report(log_copy_shorten(&fs_real, dir, r->bytes), "write in", dir);
 }
 
 int rebuild_front(struct rebuild *r, const struct rebuild_parts *parts, const char *dir)

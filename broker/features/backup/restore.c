@@ -58,7 +58,7 @@ static int bear_damage(struct restoring *r, int err)
 
 static int read_files(struct restoring *r)
 {
-    const char *first = r->options->first != NULL ? r->options->first : r->options->dir;
+    const char *first = r->options->first != nullptr ? r->options->first : r->options->dir;
     snprintf(r->own_path, FS_PATH_MAX, "%s/" BACKUP_METADATA, r->options->dir);
     int err = backup_file_read(r->own_path, &r->own);
     if (err == 0)
@@ -78,10 +78,11 @@ static int check_files(const struct restoring *r, const struct config *c)
     if (own->node_id != config_number(c, CONFIG_NODE_ID))
         fprintf(stderr, "millrace: %s is a backup of node %d, but node.id is %" PRId64 "\n", dir,
                 own->node_id, config_number(c, CONFIG_NODE_ID));
-    else if (cluster_id != NULL && *cluster_id != '\0' && strcmp(cluster_id, own->cluster_id) != 0)
+    else if (cluster_id != nullptr && *cluster_id != '\0' &&
+             strcmp(cluster_id, own->cluster_id) != 0)
         fprintf(stderr, "millrace: %s is a backup of the cluster %s, but cluster.id is %s\n", dir,
                 own->cluster_id, cluster_id);
-    else if (r->options->first == NULL && own->brokers_count > 1)
+    else if (r->options->first == nullptr && own->brokers_count > 1)
         fprintf(stderr,
                 "millrace: the cluster had several brokers. Name the backup that began first, the "
                 "same one on each node. If it is this one, add: --first %s\n",
@@ -253,7 +254,7 @@ static void on_batch(void *arg, const struct batch_header *h)
         p->gap_bytes = MIN(p->gap_bytes, p->cut.seen_bytes);
     p->next_offset = batch_next_offset(h);
     cut_see(&p->cut, h, p->copied.written_ms);
-    if (p->tally != NULL)
+    if (p->tally != nullptr)
         tally_batch(p->tally, h);
 }
 
@@ -287,7 +288,7 @@ static int add_front(struct restoring *r, const struct backup_log *log, const ch
                                   .generation = r->heads.generation,
                                   .metadata = &r->first,
                                   .skip_damaged = r->options->skip_damaged};
-    int err = front.log != NULL ? bear_damage(r, rebuild_front(&front, &parts, dir)) : 0;
+    int err = front.log != nullptr ? bear_damage(r, rebuild_front(&front, &parts, dir)) : 0;
     vec_deinit(&front.sources);
     if (err != 0 || front.bytes == 0)
         return err;
@@ -307,7 +308,7 @@ static void note_end(struct restoring *r, const struct backup_log *log, int64_t 
 {
     struct piece_key key = {log->topic_id, log->partition};
     struct point_log *head = map_find(&r->tiered, MAP_KEY(key));
-    if (head != NULL)
+    if (head != nullptr)
         head->log_end_offset = MAX(end_offset, head->end_offset);
 }
 

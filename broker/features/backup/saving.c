@@ -73,11 +73,11 @@ static int take_store(struct saving *s, struct slice cluster_id)
 
 int saving_open(struct saving *s, struct slice cluster_id)
 {
-    int err = scratch_make(NULL, s->scratch) ?: take_store(s, cluster_id);
+    int err = scratch_make(nullptr, s->scratch) ?: take_store(s, cluster_id);
     if (err != 0 || (err = stored_list_points(&s->stored, &s->all)) != 0)
         return err;
     const struct restore_object *last = stored_newest_point(&s->all);
-    s->number = last != NULL ? last->index + 1 : 1;
+    s->number = last != nullptr ? last->index + 1 : 1;
     for (size_t i = s->all.list.count, tried = 0; i-- > 0 && tried < POINTS_TRIED;) {
         const struct restore_object *o = &s->all.list.items[i];
         if (o->is_tail)
@@ -104,7 +104,7 @@ static bool knows_topics_of(const struct point_file *file, const struct point_fi
     FOR_EACH (gone, file->gone.items, file->gone.count)
         map_put(&ids, MAP_KEY(gone->topic_id), &ids);
     FOR_EACH (log, last->logs.items, last->logs.count)
-        knows = knows || map_find(&ids, MAP_KEY(log->topic_id)) != NULL;
+        knows = knows || map_find(&ids, MAP_KEY(log->topic_id)) != nullptr;
     map_deinit(&ids);
     return knows;
 }
@@ -185,7 +185,7 @@ struct saved_log *saving_log(struct saving *s, const struct point_log *of)
 {
     struct piece_key key = {of->topic_id, of->partition};
     struct saved_log *log = map_find(&s->logs, MAP_KEY(key));
-    if (log == NULL) {
+    if (log == nullptr) {
         map_put(&s->logs, MAP_KEY(key), log = mem_alloc(sizeof(*log)));
         *log = (struct saved_log){.key = key, .checked_epoch = -1};
     }
@@ -272,8 +272,8 @@ int saving_add(struct saving *s, struct saved_log *log, struct slice batch,
     if ((t = tail_open(s))->bytes.size == 0)
         t->id = random_id();
     struct manifest_piece *last =
-        m->pieces.count > 0 ? &m->pieces.items[m->pieces.count - 1] : NULL;
-    if (last == NULL || last->tail_id != t->id ||
+        m->pieces.count > 0 ? &m->pieces.items[m->pieces.count - 1] : nullptr;
+    if (last == nullptr || last->tail_id != t->id ||
         last->piece.position + last->piece.size != (int64_t)t->bytes.size) {
         struct piece piece = {.key = log->key,
                               .start_offset = manifest_last_link(m),
@@ -302,7 +302,7 @@ static int point_put(struct saving *s, const char *path, struct restore_object *
     struct fs_file file;
     snprintf(sealed, sizeof(sealed), "%s/sealed", s->scratch);
     o->bytes = seal_file(seal_close, stored_secret(&s->stored), path, sealed);
-    int err = o->bytes < 0 ? (int)o->bytes : fs_real.open(NULL, sealed, FS_READ, &file);
+    int err = o->bytes < 0 ? (int)o->bytes : fs_real.open(nullptr, sealed, FS_READ, &file);
     if (err != 0)
         return place_report(err, "write", sealed);
     struct store_part part = {.fd = file.fd, .size = o->bytes};
@@ -310,7 +310,7 @@ static int point_put(struct saving *s, const char *path, struct restore_object *
     restore_object_key(s->stored.prefix, o, call.key);
     err = call_now(s, STORE_PUT, &call);
     store_call_deinit(&call);
-    fs_real.close(NULL, file);
+    fs_real.close(nullptr, file);
     return err;
 }
 

@@ -41,8 +41,8 @@ int stored_open(struct stored *s, const struct config *c)
 int stored_open_url(struct stored *s, const struct config *c, const char *url)
 {
     char here[FS_PATH_MAX / 2] = "";
-    bool is_path = strstr(url, "://") == NULL;
-    if (is_path && url[0] != '/' && getcwd(here, sizeof(here)) == NULL)
+    bool is_path = strstr(url, "://") == nullptr;
+    if (is_path && url[0] != '/' && getcwd(here, sizeof(here)) == nullptr)
         return place_report(-errno, "use", url);
     int size = snprintf(s->url, sizeof(s->url), "%s%s%s%s", is_path ? "file://" : "", here,
                         here[0] != '\0' ? "/" : "", url);
@@ -68,7 +68,7 @@ void stored_close(struct stored *s)
     }
     map_deinit(&s->objects);
     map_deinit(&s->listed);
-    if (s->host.free != NULL)
+    if (s->host.free != nullptr)
         s->host.free(s->host.store.arg);
 }
 
@@ -120,13 +120,14 @@ static void objects_take(struct stored *s, const struct store_call *call, struct
 {
     struct tier_entry e;
     FOR_EACH (key, call->keys.items, call->keys.count) {
-        struct piece_key of = {topic_id, (int32_t)strtol(key->text + strlen(call->key), NULL, 10)};
+        struct piece_key of = {topic_id,
+                               (int32_t)strtol(key->text + strlen(call->key), nullptr, 10)};
         if (!tier_key_parse(&(struct tier_place){s->prefix, topic_id, of.partition}, key->text,
                             &e) ||
             key->size != (e.level == 0 ? e.bytes : 0) + e.index_size)
             continue;
         struct stored_entries *found = map_find(&s->objects, MAP_KEY(of));
-        if (found == NULL)
+        if (found == nullptr)
             map_put(&s->objects, MAP_KEY(of), found = mem_zalloc(sizeof(*found)));
         vec_push(&found->list, e);
     }
@@ -142,7 +143,7 @@ int stored_list_objects(struct stored *s, const struct point_log *logs, size_t c
         for (; open < LISTS_AT_ONCE && next < count; next++) {
             const struct point_log *log = &logs[next];
             if ((!log->tiered && log->start_offset >= log->end_offset) ||
-                map_put(&s->listed, MAP_KEY(log->topic_id), s) != NULL)
+                map_put(&s->listed, MAP_KEY(log->topic_id), s) != nullptr)
                 continue;
             uuid_to_text(ids[open] = log->topic_id, id);
             calls[open] = (struct store_call){0};
@@ -172,13 +173,13 @@ struct stored_entries stored_objects(const struct stored *s, const struct point_
 {
     struct piece_key key = {log->topic_id, log->partition};
     const struct stored_entries *found = map_find(&s->objects, MAP_KEY(key));
-    return found != NULL ? *found : (struct stored_entries){0};
+    return found != nullptr ? *found : (struct stored_entries){0};
 }
 
 const char *stored_secret(const struct stored *s)
 {
     const char *secret = config_text(&s->config, CONFIG_TIER_RESTORE_KEY);
-    return secret != NULL ? secret : "";
+    return secret != nullptr ? secret : "";
 }
 
 int stored_get_point(struct stored *s, const struct restore_object *point, const char *path)
@@ -191,7 +192,7 @@ int stored_get_point(struct stored *s, const struct restore_object *point, const
     if (err == 0) {
         err = (int)MIN(seal_file(seal_open, stored_secret(s), sealed, path), (int64_t)0);
         /* A backup may have been made without a key. */
-        if (err == -EBADMSG && strstr(s->prefix, "/" BACKUPS_FOLDER) != NULL)
+        if (err == -EBADMSG && strstr(s->prefix, "/" BACKUPS_FOLDER) != nullptr)
             err = (int)MIN(seal_file(seal_open, "", sealed, path), (int64_t)0);
         place_report(err != -EBADMSG ? err : 0, "write", path);
     }
@@ -244,7 +245,7 @@ int stored_generation(struct stored *s, int64_t *generation)
     size_t size = (size_t)snprintf(folder, sizeof(folder), "%sgenerations/", s->prefix);
     int err = stored_list(s, folder, &marks);
     FOR_EACH (mark, marks.list.items, marks.list.count)
-        *generation = MAX(*generation, (int64_t)strtoll(mark->text + size, NULL, 10));
+        *generation = MAX(*generation, (int64_t)strtoll(mark->text + size, nullptr, 10));
     vec_deinit(&marks.list);
     return err;
 }
@@ -259,7 +260,7 @@ int stored_list_points(struct stored *s, struct restore_objects *out)
     struct restore_objects marked = *out;
     while (marked.list.count > 0 && marked.list.items[marked.list.count - 1].generation > newest)
         marked.list.count--;
-    if (stored_newest_point(&marked) != NULL) /* else any point is better than none */
+    if (stored_newest_point(&marked) != nullptr) /* else any point is better than none */
         *out = marked;
     return err;
 }
@@ -269,5 +270,5 @@ const struct restore_object *stored_newest_point(const struct restore_objects *a
     for (size_t i = all->list.count; i-- > 0;)
         if (!all->list.items[i].is_tail)
             return &all->list.items[i];
-    return NULL;
+    return nullptr;
 }

@@ -27,9 +27,9 @@ static int check_point(struct heads *w, const struct config *c, const struct poi
         int listed = stored_list_points(w->stored, &all);
         restore_points_keep_own(&all, options.choice.owner);
         const struct restore_object *point = stored_newest_point(&all);
-        if (listed == 0 && point == NULL)
+        if (listed == 0 && point == nullptr)
             printf("The store has no restore point.\n");
-        if (listed != 0 || point == NULL || point->index == index) {
+        if (listed != 0 || point == nullptr || point->index == index) {
             err = listed != 0 ? listed : err;
             break;
         }
@@ -79,7 +79,7 @@ int tier_verify_run(const struct config *c, bool reads_all)
     char dir[SCRATCH_SIZE], path[FS_PATH_MAX];
     struct stored stored = {0};
     struct heads w = {.stored = &stored, .reads_all = reads_all};
-    int err = scratch_make(NULL, dir);
+    int err = scratch_make(nullptr, dir);
     snprintf(path, sizeof(path), "%s/" BACKUP_METADATA, dir);
     if (err == 0)
         err = stored_open(&stored, c);

@@ -18,7 +18,7 @@ int verify_metadata(const char *dir)
     snprintf(path, sizeof(path), "%s/" CHECKSUMS_FILE, dir);
     int err = checksums_read(&fs_real, dir, &sums);
     const struct file_checksum *wanted = checksums_find(&sums, BACKUP_METADATA);
-    if (wanted != NULL) {
+    if (wanted != nullptr) {
         snprintf(path, sizeof(path), "%s/" BACKUP_METADATA, dir);
         err = checksum_of_file(&fs_real, path, &crc);
         err = err == 0 && crc != wanted->crc ? -EBADMSG : err;

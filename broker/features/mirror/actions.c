@@ -58,25 +58,25 @@ static const char *setting_wrong(const struct alter_mirror_setting *s, bool is_n
         return "a text of at most 4000 bytes";
     if (slice_equals_text(s->name, MIRROR_TOPICS) || slice_equals_text(s->name, MIRROR_GROUPS) ||
         slice_equals_text(s->name, MIRROR_EXCEPT))
-        return NULL;
+        return nullptr;
     if (slice_equals_text(s->name, MIRROR_ACCEPT) || slice_equals_text(s->name, ACCEPT_ONCE))
-        return compare_accepts_are_valid(s->value) ? NULL : "names that mirror verify shows";
+        return compare_accepts_are_valid(s->value) ? nullptr : "names that mirror verify shows";
     if (slice_equals_text(s->name, MIRROR_CLUSTER_ID) && is_new)
-        return absent || s->value.size > 0 ? NULL : "an id";
+        return absent || s->value.size > 0 ? nullptr : "an id";
     if (slice_equals_text(s->name, MIRROR_REGISTRY))
-        return schemas_urls_are_valid(s->value) ? NULL
+        return schemas_urls_are_valid(s->value) ? nullptr
                                                 : "URLs such as https://HOST:8081, without a login";
     if (slice_equals_text(s->name, MIRROR_REPLICAS))
-        return absent || number_of(s->value, IMAGE_REPLICAS_MAX) > 0 ? NULL
+        return absent || number_of(s->value, IMAGE_REPLICAS_MAX) > 0 ? nullptr
                                                                      : "a number from 1 to 32";
     if (slice_equals_text(s->name, MIRROR_RATE))
-        return absent || number_of(s->value, INT64_MAX) > 0 ? NULL : "a number above 0";
+        return absent || number_of(s->value, INT64_MAX) > 0 ? nullptr : "a number above 0";
     if (slice_equals_text(s->name, MIRROR_KEEP_LONGER) ||
         slice_equals_text(s->name, MIRROR_CONSISTENT))
-        return absent || slice_equals_text(s->value, "true") ? NULL : "true";
+        return absent || slice_equals_text(s->value, "true") ? nullptr : "true";
     if (slice_equals_text(s->name, MIRROR_WITHOUT))
         return without_is_valid(s->value)
-                   ? NULL
+                   ? nullptr
                    : "some of groups, queues, settings, acls, quotas, users and schemas";
     return "left out: it is unknown";
 }
@@ -122,10 +122,10 @@ static struct image_resource *suppose(struct action *a)
         memcpy(r->configs, task->mirror->configs, sizeof(*r->configs) * (size_t)old_count);
     FOR_EACH (s, in->settings, in->settings_count) {
         const char *wrong = setting_wrong(s, !task->exists);
-        if (wrong != NULL) {
+        if (wrong != nullptr) {
             task_problem(task, "The setting " SLICE_FMT " has to be %s.", SLICE_ARG(s->name),
                          wrong);
-            return NULL;
+            return nullptr;
         }
         mirror_setting_put(r, s->name, setting_stored(&task->arena, s));
     }
@@ -133,16 +133,16 @@ static struct image_resource *suppose(struct action *a)
         mirror_setting_put(r, SLICE(MIRROR_SOURCE), in->source);
     } else if (!task->exists || !slice_is_null(in->source)) {
         task_problem(task, "Name the source's brokers: --source HOST:PORT,...");
-        return NULL;
+        return nullptr;
     }
-    return task_suppose(task, r) ? r : NULL;
+    return task_suppose(task, r) ? r : nullptr;
 }
 
 /* --- Actions --- */
 
 static bool check(struct action *a)
 {
-    if (suppose(a) == NULL)
+    if (suppose(a) == nullptr)
         return false;
     (void)check_source(a->task);
     return true;
@@ -169,7 +169,7 @@ static bool point_choose(struct action *a, struct image_resource *mirror)
     const struct mirror_facts_response *facts =
         task_try(a->task, SOURCE_ANY, API_MIRROR_FACTS,
                  &(struct mirror_facts_request){.wants_ending = true}, "its transactions");
-    if (facts != NULL && facts->error_code == ERR_CLUSTER_AUTHORIZATION_FAILED)
+    if (facts != nullptr && facts->error_code == ERR_CLUSTER_AUTHORIZATION_FAILED)
         task_note(a->task, "This mirror keeps no failover point, because its user lacks ALTER on "
                            "the source. Grant that, and run millrace mirror set --consistent.");
     else
@@ -182,8 +182,8 @@ static bool create(struct action *a)
 {
     struct mirror_task *task = a->task;
     struct image_resource *mirror = suppose(a);
-    const struct metadata_response *m = mirror != NULL ? check_source(task) : NULL;
-    if (m == NULL || !slice_is_null(task_first_problem(task)))
+    const struct metadata_response *m = mirror != nullptr ? check_source(task) : nullptr;
+    if (m == nullptr || !slice_is_null(task_first_problem(task)))
         return false;
     if (!point_choose(a, mirror) || !mirror_create(task, mirror, m->cluster_id))
         return false;
@@ -202,8 +202,8 @@ static bool set(struct action *a)
         TASK_ARRAY(task, struct command_config_op, in->settings_count + 1);
     int32_t count = 0;
     const struct image_resource *old = task->mirror;
-    if (suppose(a) == NULL ||
-        (!slice_is_null(in->source) && topics_ask(task, NULL, 0, false) == NULL) ||
+    if (suppose(a) == nullptr ||
+        (!slice_is_null(in->source) && topics_ask(task, nullptr, 0, false) == nullptr) ||
         !schemas_before_set(task, old))
         return false;
     FOR_EACH (s, in->settings, in->settings_count) {
@@ -220,8 +220,8 @@ static bool set(struct action *a)
                   slice_equals_text(op->name, MIRROR_EXCEPT);
     struct metadata_request all = {.topics_count = -1};
     const struct metadata_response *m =
-        chooses ? task_try(task, SOURCE_ANY, API_METADATA, &all, "its topics") : NULL;
-    if (m != NULL)
+        chooses ? task_try(task, SOURCE_ANY, API_METADATA, &all, "its topics") : nullptr;
+    if (m != nullptr)
         check_patterns(task, m);
     return mirror_settings_submit(task, ops, count) && schemas_after_set(task);
 }
@@ -285,7 +285,7 @@ static bool skips_submit(struct action *a)
         const struct mirror_progress_partition *p =
             progress_find(&progress, a->topics[0]->id, index);
         int64_t offset = number_of(s->value, INT64_MAX / 4);
-        if (p != NULL && offset > p->end)
+        if (p != nullptr && offset > p->end)
             c.notes[c.notes_count++] = (struct mirror_note){
                 MIRROR_NOTE_LOST, p->topic_id, index, -1, .offset = p->end, .end_offset = offset};
     }
@@ -328,7 +328,7 @@ static bool topics_find(struct action *a)
         if (!task_owns(task, topic))
             task_problem(task, "Topic " SLICE_FMT " is not a topic of mirror " SLICE_FMT ".",
                          SLICE_ARG(*name), SLICE_ARG(task->name));
-        else if (map_put(&named, *name, a) == NULL)
+        else if (map_put(&named, *name, a) == nullptr)
             a->topics[a->count++] = topic;
     }
     map_deinit(&named);
@@ -347,8 +347,9 @@ static bool promote(struct action *a)
     if (in->timeout_ms <= 0 || in->timeout_ms > LIMIT_MS_MAX)
         return task_problem(task, "The time limit has to be 1 to %d ms.", LIMIT_MS_MAX);
     const struct metadata_response *m =
-        is_not_closing(task) ? topics_ask(task, NULL, in->topics_count > 0 ? 0 : -1, false) : NULL;
-    if (m == NULL ||
+        is_not_closing(task) ? topics_ask(task, nullptr, in->topics_count > 0 ? 0 : -1, false)
+                             : nullptr;
+    if (m == nullptr ||
         (!task_is_over(task) && (!acls_copy(task, &ignored) || !quotas_copy(task, &ignored))) ||
         !topics_copy(task, m) || !task_refresh(task) || !topics_find(a) ||
         !topics_keep(a, MIRROR_BIT(MIRROR_FOLLOWING), MIRROR_PROMOTED))
@@ -436,7 +437,7 @@ static bool users_of_source(struct action *a)
 {
     const struct mirror_facts_response *facts =
         facts_ask(a->task, (struct mirror_facts_request){.wants_users = true});
-    if (facts == NULL)
+    if (facts == nullptr)
         return false;
     struct alter_mirror_user *all =
         TASK_ARRAY(a->task, struct alter_mirror_user, facts->users_count);
@@ -488,7 +489,7 @@ static bool turn(struct action *a, bool reverses)
     if (t.reverses && (t.timeout_ms <= 0 || t.timeout_ms > TURN_MS_MAX))
         return task_problem(a->task, "The time limit has to be 1 to %d ms.", TURN_MS_MAX);
     t.mirror = suppose(a);
-    if (t.mirror == NULL || (a->task->exists && !a->dry && !set(a)) || !sites_turn(a->task, &t))
+    if (t.mirror == nullptr || (a->task->exists && !a->dry && !set(a)) || !sites_turn(a->task, &t))
         return false;
     a->topics = t.topics;
     a->count = t.count;

@@ -37,12 +37,12 @@ static double bytes_read(struct mirror_task *task, const struct metadata_respons
     FOR_EACH (broker, m->brokers, m->brokers_count) {
         const struct describe_log_dirs_response *out =
             task_try(task, broker->node_id, API_DESCRIBE_LOG_DIRS, &in, "the size of its topics");
-        if (out == NULL || out->results_count <= 0)
+        if (out == nullptr || out->results_count <= 0)
             return -1;
         FOR_EACH (dir, out->results, out->results_count) {
             FOR_EACH (t, dir->topics, dir->topics_count) {
                 struct chosen *c = map_find(chosen, t->name);
-                FOR_EACH (p, t->partitions, c != NULL ? t->partitions_count : 0)
+                FOR_EACH (p, t->partitions, c != nullptr ? t->partitions_count : 0)
                     c->bytes += (double)p->partition_size /
                                 MAX(c->topic->partitions->replica_nodes_count, 1);
             }
@@ -56,7 +56,7 @@ static double bytes_read(struct mirror_task *task, const struct metadata_respons
 /* A source that does not know EARLIEST_LOCAL refuses it, or answers with a record's time. */
 static void offsets_take(struct chosen *c, const struct list_offsets_topic_result *t, int64_t when)
 {
-    FOR_EACH (p, t->partitions, c != NULL ? t->partitions_count : 0) {
+    FOR_EACH (p, t->partitions, c != nullptr ? t->partitions_count : 0) {
         if (p->error_code != ERR_NONE || p->timestamp != -1 || p->offset < 0 ||
             p->partition_index < 0 || p->partition_index >= c->topic->partitions_count)
             continue;
@@ -91,10 +91,10 @@ static bool offsets_read(struct mirror_task *task, int32_t broker, const struct 
     const struct list_offsets_response *out =
         in.topics_count > 0
             ? task_try(task, broker, API_LIST_OFFSETS, &in, "what its tiered storage has")
-            : NULL;
-    for (int32_t i = 0; out != NULL && i < out->topics_count; i++)
+            : nullptr;
+    for (int32_t i = 0; out != nullptr && i < out->topics_count; i++)
         offsets_take(map_find(chosen, out->topics[i].name), &out->topics[i], when);
-    return out != NULL;
+    return out != nullptr;
 }
 
 /* No call tells the size of a store. So its records count like those on the disks. */
@@ -176,8 +176,8 @@ static void samples_read(struct mirror_task *task, int32_t broker, const struct 
             in.topics[in.topics_count++] = led;
     }
     const struct fetch_response *out =
-        in.topics_count > 0 ? task_try(task, broker, API_FETCH, &in, "its first records") : NULL;
-    for (int32_t i = 0; out != NULL && i < out->responses_count; i++)
+        in.topics_count > 0 ? task_try(task, broker, API_FETCH, &in, "its first records") : nullptr;
+    for (int32_t i = 0; out != nullptr && i < out->responses_count; i++)
         sample_tell(task, &out->responses[i]);
 }
 
@@ -188,7 +188,7 @@ static void topics_tell(struct mirror_task *task, const struct metadata_response
     int16_t replicas = 0;
     FOR_EACH (topic, m->topics, m->topics_count) {
         if (!topic->is_internal && !topics_choose(task, topic->name) &&
-            (task->topics == NULL || regex_matches(task->topics, topic->name)))
+            (task->topics == nullptr || regex_matches(task->topics, topic->name)))
             task_note(task, "Topic " SLICE_FMT " is left out.", SLICE_ARG(topic->name));
         if (topic->partitions_count <= 0 || topic->is_internal || !topics_choose(task, topic->name))
             continue;
@@ -228,18 +228,18 @@ const struct metadata_response *check_source(struct mirror_task *task)
 {
     struct groups_seen seen;
     int32_t acls, quotas;
-    const struct metadata_response *m = topics_ask(task, NULL, -1, true);
-    if (m == NULL)
-        return NULL;
+    const struct metadata_response *m = topics_ask(task, nullptr, -1, true);
+    if (m == nullptr)
+        return nullptr;
     if (m->cluster_id.size == 0 || slice_equal(m->cluster_id, task->img->cluster_id)) {
         task_problem(task, m->cluster_id.size == 0 ? "The source has no cluster id."
                                                    : "The source is this cluster itself.");
-        return NULL;
+        return nullptr;
     }
     task_note(task, "The source is cluster " SLICE_FMT ". Brokers: %d.", SLICE_ARG(m->cluster_id),
               m->brokers_count);
     if (!requests_check(task, m))
-        return NULL;
+        return nullptr;
     task->dry = true;
     topics_tell(task, m);
     check_patterns(task, m);

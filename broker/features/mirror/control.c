@@ -81,13 +81,13 @@ static struct mirror_workers *workers_find(struct mirror_control *m, struct slic
     FOR_EACH (c, m->all_workers.items, m->all_workers.count)
         if (!(*c)->ended && slice_equals_text(name, (*c)->name))
             return *c;
-    return NULL;
+    return nullptr;
 }
 
 /* `topic` may be NULL. */
 static bool is_replaced(const struct image_topic *topic, int32_t replacing_epoch)
 {
-    return topic != NULL &&
+    return topic != nullptr &&
            pair_state(pair_side_of(topic), (struct pair_side){MIRROR_PROMOTED, replacing_epoch}) ==
                PAIR_REPLACED;
 }
@@ -95,13 +95,13 @@ static bool is_replaced(const struct image_topic *topic, int32_t replacing_epoch
 void mirror_control_taken_over(struct mirror_control *m, const struct image *img,
                                const struct mirror_facts_taken *topics, int32_t count)
 {
-    const struct mirror_facts_taken *first = NULL;
+    const struct mirror_facts_taken *first = nullptr;
     int32_t more = -1;
     char text[sizeof((struct trouble){0}.error)], others[32] = "";
     FOR_EACH (it, topics, count)
         if (is_replaced(image_find_topic(img, it->name), it->own_epoch) && ++more == 0)
             first = it;
-    if (first == NULL)
+    if (first == nullptr)
         return;
     if (more > 0)
         snprintf(others, sizeof(others), " and %d more", more);
@@ -135,7 +135,7 @@ static void mirror_control_published(void *state, const struct image *img)
         if (c->running == 0) {
             vec_remove(&m->all_workers, i);
             workers_free(c);
-        } else if (mirror == NULL ||
+        } else if (mirror == nullptr ||
                    !slice_equals_text(mirror_setting(mirror, MIRROR_CLUSTER_ID), c->cluster_id)) {
             workers_end(c);
         } else {
@@ -143,7 +143,7 @@ static void mirror_control_published(void *state, const struct image *img)
         }
     }
     FOR_EACH (mirror, mirrors, m->stopped ? 0 : count)
-        if (workers_find(m, mirror->name) == NULL)
+        if (workers_find(m, mirror->name) == nullptr)
             vec_push(&m->all_workers, workers_start(&m->parts, mirror));
     mutex_unlock(&m->lock);
 }
@@ -158,7 +158,7 @@ bool mirror_control_holds_group(struct mirror_control *m, const struct image *im
                                 struct slice group)
 {
     int count = 0;
-    const struct image_resource *mirrors = img != NULL ? image_mirrors(img, &count) : NULL;
+    const struct image_resource *mirrors = img != nullptr ? image_mirrors(img, &count) : nullptr;
     bool holds = false;
     if (count == 0 || group.size == 0 ||
         img->slots[image_slot_of(group)].node_id != m->parts.self->id)
@@ -166,7 +166,7 @@ bool mirror_control_holds_group(struct mirror_control *m, const struct image *im
     mutex_lock(&m->lock);
     FOR_EACH (mirror, mirrors, count) {
         struct mirror_workers *c = workers_find(m, mirror->name);
-        holds = c == NULL || workers_holds_group(c, img, mirror, group) || holds;
+        holds = c == nullptr || workers_holds_group(c, img, mirror, group) || holds;
     }
     mutex_unlock(&m->lock);
     return holds;
@@ -247,7 +247,7 @@ static int64_t epoch_end(struct mirror_control *m, const struct mirror_progress_
 {
     struct replica *r = replicas_find_usable(m->parts.replicas, asked->topic_id, asked->index);
     struct epoch_end e = {.epoch = asked->epoch};
-    bool leads = r != NULL && replica_mirror(r, false, epoch_end_step, &e) == ERR_NONE;
+    bool leads = r != nullptr && replica_mirror(r, false, epoch_end_step, &e) == ERR_NONE;
     replica_unref(r);
     return leads ? e.offset : -1;
 }
@@ -263,14 +263,14 @@ void mirror_control_progress(struct mirror_control *m, const struct mirror_progr
     out->monotonic_ms = clock_monotonic_ms();
     mutex_lock(&m->lock);
     struct mirror_workers *c = workers_find(m, in->mirror);
-    if (c != NULL)
+    if (c != nullptr)
         workers_report(c, arena, out);
-    if (c != NULL && in->wants_offsets)
+    if (c != nullptr && in->wants_offsets)
         rest_cut(&c->offsets.rest);
     mutex_unlock(&m->lock);
-    FOR_EACH (id, in->topics, img != NULL ? in->topics_count : 0) {
+    FOR_EACH (id, in->topics, img != nullptr ? in->topics_count : 0) {
         const struct image_topic *topic = image_find_topic_by_id(img, *id);
-        if (topic != NULL && map_put(&topics, topic->name, (void *)topic) == NULL)
+        if (topic != nullptr && map_put(&topics, topic->name, (void *)topic) == nullptr)
             count += topic->partitions_count;
     }
     out->partitions = mirror_progress_partition_array(arena, count);

@@ -35,13 +35,13 @@ static bool has_lost(const struct image_topic *was, const struct image_topic *is
 static bool is_same_state(const struct image_topic *was, const struct image_topic *is)
 {
     return topic_mirror_state(was) == topic_mirror_state(is) &&
-           (is->mirror == NULL || was->mirror->attempt == is->mirror->attempt);
+           (is->mirror == nullptr || was->mirror->attempt == is->mirror->attempt);
 }
 
 bool mirror_states_differ(const struct image *before, const struct image *now)
 {
     int count;
-    if (image_mirrors(now, &count) == NULL)
+    if (image_mirrors(now, &count) == nullptr)
         return false;
     for (int32_t a = 0, b = 0; a < before->topics_count && b < now->topics_count;) {
         const struct image_topic *was = before->topics[a], *is = now->topics[b];
@@ -72,7 +72,7 @@ static const char *news_of(const struct image_topic *was, const struct image_top
         return NEWS[now];
     if (is->partitions_count > was->partitions_count && topic_is_mirrored(is))
         return "got more partitions";
-    return has_lost(was, is) ? "left out records that the source has deleted" : NULL;
+    return has_lost(was, is) ? "left out records that the source has deleted" : nullptr;
 }
 
 void events_of_mirrors(const struct image *before, const struct image *now, struct arena *arena,
@@ -82,14 +82,14 @@ void events_of_mirrors(const struct image *before, const struct image *now, stru
     FOR_EACH (it, now->topics, now->topics_count) {
         const struct topic_mirror *m = (*it)->mirror;
         const struct image_topic *was =
-            m != NULL ? image_find_topic_by_id(before, (*it)->id) : NULL;
-        const char *news = m != NULL && was != *it ? news_of(was, *it) : NULL;
-        if (news == NULL)
+            m != nullptr ? image_find_topic_by_id(before, (*it)->id) : nullptr;
+        const char *news = m != nullptr && was != *it ? news_of(was, *it) : nullptr;
+        if (news == nullptr)
             continue;
         struct slice key = arena_printf(arena, SLICE_FMT " %s " SLICE_FMT, SLICE_ARG(m->name), news,
                                         SLICE_ARG(m->reason));
         struct bundle *b = map_find(&bundles, key);
-        if (b == NULL) {
+        if (b == nullptr) {
             b = arena_need(arena, sizeof(*b));
             *b = (struct bundle){*it, news, 0};
             map_put(&bundles, key, b);

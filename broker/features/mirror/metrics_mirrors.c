@@ -82,7 +82,7 @@ static void look(const struct services *from, const struct image *img, struct ar
     bool paused = slice_equals_text(mirror_setting(s->mirror, MIRROR_IS_PAUSED), "true");
     FOR_EACH (topic, img->topics, img->topics_count) {
         const struct topic_mirror *m = (*topic)->mirror;
-        if (m == NULL || !slice_equal(m->name, s->mirror->name))
+        if (m == nullptr || !slice_equal(m->name, s->mirror->name))
             continue;
         s->topics[paused && m->state == MIRROR_FOLLOWING ? MIRROR_PAUSED : m->state]++;
         if (!paused && (MIRROR_BIT(m->state) & MIRROR_COPYING) != 0)
@@ -99,9 +99,9 @@ void metrics_mirrors_print(const struct services *from, struct exposition *e)
     struct image *img = quorum_image(from->quorum);
     struct arena arena = {0};
     int count = 0;
-    const struct image_resource *mirrors = img != NULL ? image_mirrors(img, &count) : NULL;
+    const struct image_resource *mirrors = img != nullptr ? image_mirrors(img, &count) : nullptr;
     count = exposition_wants(e, "millrace_mirror_") ? count : 0;
-    struct seen *all = count > 0 ? arena_need(&arena, sizeof(*all) * (size_t)count) : NULL;
+    struct seen *all = count > 0 ? arena_need(&arena, sizeof(*all) * (size_t)count) : nullptr;
     for (int i = 0; i < count; i++) {
         all[i].mirror = &mirrors[i];
         look(from, img, &arena, &all[i]);

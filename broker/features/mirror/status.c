@@ -64,22 +64,22 @@ static void partitions_describe(struct mirror_task *task, const struct image_top
     for (int32_t i = 0; i < topic->partitions_count; i++) {
         const struct mirror_progress_partition *p = progress_find(progress, topic->id, i);
         struct mirror_partition m = topic_mirror_partition(topic, i);
-        if (p == NULL && copies)
+        if (p == nullptr && copies)
             task_problem(task,
                          "Topic " SLICE_FMT ", partition %d, has no leader here that answers.",
                          SLICE_ARG(topic->name), i);
-        else if (p != NULL && copies && p->why.size > 0)
+        else if (p != nullptr && copies && p->why.size > 0)
             task_problem(task, "Broker %d does not copy records: " SLICE_FMT ".",
                          topic->partitions[i].leader, SLICE_ARG(p->why));
-        known = known && p != NULL && p->lag >= 0;
+        known = known && p != nullptr && p->lag >= 0;
         lag += known ? MIN(p->lag, INT64_MAX / 2 - lag) : 0;
-        out->lag_ms = p != NULL && follows ? MAX(out->lag_ms, p->lag_ms) : out->lag_ms;
-        if (out->partitions != NULL)
+        out->lag_ms = p != nullptr && follows ? MAX(out->lag_ms, p->lag_ms) : out->lag_ms;
+        if (out->partitions != nullptr)
             out->partitions[out->partitions_count++] = (struct describe_mirrors_partition){
                 .index = i,
-                .end = p != NULL ? p->high_watermark : -1,
-                .source_end = p != NULL && follows ? p->source_end : -1,
-                .lag_ms = p != NULL && follows ? p->lag_ms : -1,
+                .end = p != nullptr ? p->high_watermark : -1,
+                .source_end = p != nullptr && follows ? p->source_end : -1,
+                .lag_ms = p != nullptr && follows ? p->lag_ms : -1,
                 .mirror_end = follows ? -1 : m.end_offset,
                 .lost_from = m.lost_end_offset > 0 ? m.lost_offset : -1,
                 .lost_to = m.lost_end_offset > 0 ? m.lost_end_offset : -1};
@@ -92,7 +92,7 @@ static void brokers_hear(struct mirror_task *task, const struct progress *progre
 {
     FOR_EACH (q, progress->brokers, progress->count) {
         const struct mirror_progress_response *said = q->out;
-        if (said == NULL) {
+        if (said == nullptr) {
             task_problem(task, "Broker %d does not answer.", q->broker);
             continue;
         }
@@ -104,7 +104,7 @@ static void brokers_hear(struct mirror_task *task, const struct progress *progre
         }
         FOR_EACH (it, said->forgotten, said->forgotten_count) {
             const struct image_topic *topic = image_find_topic_by_id(task->img, it->topic_id);
-            FOR_EACH (t, out->topics, topic != NULL ? out->topics_count : 0)
+            FOR_EACH (t, out->topics, topic != nullptr ? out->topics_count : 0)
                 t->forgotten = slice_equal(t->name, topic->name) ? it->records : t->forgotten;
         }
     }
@@ -151,9 +151,9 @@ static void mirror_describe(struct mirror_task *task, const struct describe_mirr
     out->name = arena_copy(arena, task->name);
     out->source = arena_copy(arena, mirror_setting(task->mirror, MIRROR_SOURCE));
     out->cluster_id = arena_copy(arena, mirror_setting(task->mirror, MIRROR_CLUSTER_ID));
-    out->file = folder != NULL ? arena_printf(arena, "%s/" SLICE_FMT ".properties", folder,
-                                              SLICE_ARG(task->name))
-                               : SLICE("");
+    out->file = folder != nullptr ? arena_printf(arena, "%s/" SLICE_FMT ".properties", folder,
+                                                 SLICE_ARG(task->name))
+                                  : SLICE("");
     out->state = slice_from_text(pair_role_name(pair_role(task->img, task->mirror)));
     out->paused = task_is_paused(task);
     out->settings = describe_mirrors_setting_array(arena, task->mirror->configs_count);
@@ -168,7 +168,8 @@ static void mirror_describe(struct mirror_task *task, const struct describe_mirr
         t->reason = arena_copy(arena, topics[i]->mirror->reason);
         t->attempt = topics[i]->mirror->attempt;
         t->count = topics[i]->partitions_count;
-        t->partitions = in->partitions ? describe_mirrors_partition_array(arena, t->count) : NULL;
+        t->partitions =
+            in->partitions ? describe_mirrors_partition_array(arena, t->count) : nullptr;
     }
     if (!in->states)
         progress_describe(task, topics, out);

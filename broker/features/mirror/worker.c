@@ -144,14 +144,14 @@ static void offsets_run(void *arg)
 static void groups_choose(struct mirror_workers *c, struct slice text) HOLDS(c->lock)
 {
     char reason[160];
-    if (slice_is_null(text) ? c->groups_text == NULL
-                            : c->groups_text != NULL && slice_equals_text(text, c->groups_text))
+    if (slice_is_null(text) ? c->groups_text == nullptr
+                            : c->groups_text != nullptr && slice_equals_text(text, c->groups_text))
         return;
     regex_free(c->groups);
     free(c->groups_text);
     c->groups_text = slice_to_text(text);
     if (slice_is_null(text) || regex_new(REGEX_RE2, text, &c->groups, reason) < 0)
-        c->groups = NULL;
+        c->groups = nullptr;
 }
 
 bool workers_holds_group(struct mirror_workers *c, const struct image *img,
@@ -161,7 +161,7 @@ bool workers_holds_group(struct mirror_workers *c, const struct image *img,
         return false;
     mutex_lock(&c->lock);
     groups_choose(c, mirror_setting(mirror, MIRROR_GROUPS));
-    bool chosen = c->groups == NULL || regex_matches(c->groups, group);
+    bool chosen = c->groups == nullptr || regex_matches(c->groups, group);
     bool silent = clock_monotonic_ms() - c->offsets_ms > SILENT_MS;
     mutex_unlock(&c->lock);
     if (!chosen || !offsets_may_be_there(c->parts, img, mirror->name, group,
@@ -183,7 +183,7 @@ static void forgotten_keep(struct mirror_workers *c, const struct mirror_progres
     struct map now = {0};
     FOR_EACH (it, all, count) {
         map_put(&now, MAP_KEY(it->topic_id), (void *)(uintptr_t)it->records);
-        if (map_find(&c->forgotten, MAP_KEY(it->topic_id)) == NULL)
+        if (map_find(&c->forgotten, MAP_KEY(it->topic_id)) == nullptr)
             LOG_ERROR("a producer still writes to the source of a promoted topic",
                       "mirror=%s topic=" SLICE_FMT " records=%lld manual=docs/migration.md",
                       c->name,
@@ -231,8 +231,8 @@ static void topics_round(struct mirror_workers *c, int32_t *next, struct buffer 
     int32_t count;
     watch_note_promoted(task);
     const struct metadata_response *m =
-        task_refresh(task) ? topics_ask(task, NULL, -1, false) : NULL;
-    if (m == NULL || !task_refresh(task))
+        task_refresh(task) ? topics_ask(task, nullptr, -1, false) : nullptr;
+    if (m == nullptr || !task_refresh(task))
         return;
     if (!task_is_paused(task) && pair_uses_source(pair_role(task->img, task->mirror)))
         metadata_copy(task, m, next);
@@ -264,7 +264,7 @@ static void topics_run(void *arg)
         if (works)
             topics_round(c, &next, &point);
         else if (!status.leader)
-            forgotten_keep(c, NULL, 0);
+            forgotten_keep(c, nullptr, 0);
         publish(w, "topics");
         due_ms = works ? clock_monotonic_ms() + TOPICS_MS : 0;
     }
@@ -355,7 +355,7 @@ void workers_free(struct mirror_workers *c)
     FOR_EACH (w, all, c->running > 0 ? ARRAY_COUNT(all) : 0)
         task_cancel(&(*w)->task);
     FOR_EACH (w, all, ARRAY_COUNT(all))
-        pthread_join((*w)->thread, NULL);
+        pthread_join((*w)->thread, nullptr);
     FOR_EACH (w, all, ARRAY_COUNT(all)) {
         task_deinit(&(*w)->task);
         rest_deinit(&(*w)->rest);

@@ -106,14 +106,14 @@ static bool part_load(struct part *part, const struct replica_view *view)
 static void part_begin(struct publisher *p, struct part *part, int32_t index)
 {
     struct replica *r = replicas_find(p->replicas, p->topic_id, index);
-    struct replica_view view = r != NULL ? replica_view(r) : (struct replica_view){0};
+    struct replica_view view = r != nullptr ? replica_view(r) : (struct replica_view){0};
     bool leads = view.online && view.role == PARTITION_LEADER;
     if (!leads || view.leader_epoch != part->leader_epoch ||
         view.log_start_offset != part->log_start_offset)
         part_forget(part);
-    if (r != NULL && !leads)
+    if (r != nullptr && !leads)
         replica_unref(r);
-    part->replica = leads ? r : NULL;
+    part->replica = leads ? r : nullptr;
     part->fresh = leads && !part->known;
     part->leader_epoch = view.leader_epoch;
     part->log_start_offset = view.log_start_offset;
@@ -158,7 +158,7 @@ static void part_add(void *arg, struct slice key, struct slice value)
 /* Returns false if the partition has to be tried again. */
 static bool part_end(struct part *part)
 {
-    bool led = part->replica != NULL;
+    bool led = part->replica != nullptr;
     part_append(part);
     batch_builder_deinit(&part->batch);
     if (!part->known)
@@ -180,7 +180,7 @@ static void group_compare(struct publisher *p, struct part *part, struct slice g
 {
     struct arena arena;
     struct rows rows = {.arena = &arena};
-    struct committed_offset *offsets = NULL;
+    struct committed_offset *offsets = nullptr;
     struct slice blob = SLICE_NULL;
     int count = 0;
     if (!part->known)
@@ -202,7 +202,7 @@ static void group_compare(struct publisher *p, struct part *part, struct slice g
 static void fresh_compare(struct publisher *p)
 {
     struct arena arena;
-    struct slice *ids = NULL;
+    struct slice *ids = nullptr;
     int count = 0;
     arena_init(&arena, 0);
     bool listed = quorum_list_groups(p->quorum, &arena, &ids, &count) == 0;
@@ -218,7 +218,7 @@ static void fresh_compare(struct publisher *p)
     }
     FOR_EACH (id, ids, count) {
         struct part *part = part_of(p, *id);
-        if (part->fresh && map_find(&part->written.groups, *id) == NULL)
+        if (part->fresh && map_find(&part->written.groups, *id) == nullptr)
             group_compare(p, part, *id);
     }
     arena_deinit(&arena);
@@ -230,9 +230,9 @@ static void parts_reset(struct publisher *p, const struct image_topic *t)
     FOR_EACH (part, p->parts, p->parts_count)
         part_forget(part);
     free(p->parts);
-    p->topic_id = t != NULL ? t->id : UUID_ZERO;
-    p->parts_count = t != NULL ? t->partitions_count : 0;
-    p->parts = t != NULL ? mem_zalloc(sizeof(*p->parts) * (size_t)p->parts_count) : NULL;
+    p->topic_id = t != nullptr ? t->id : UUID_ZERO;
+    p->parts_count = t != nullptr ? t->partitions_count : 0;
+    p->parts = t != nullptr ? mem_zalloc(sizeof(*p->parts) * (size_t)p->parts_count) : nullptr;
 }
 
 /* Adds replicas to the partitions that this node leads. Returns true if none needs any. */
@@ -248,7 +248,7 @@ static bool topic_grow(struct publisher *p, const struct image_topic *t)
         if (due) {
             p->grown_ms = now_ms;
             /* A later image shows whether the replicas were added. */
-            quorum_submit(p->quorum, &command, RETRY_MS, NULL, NULL);
+            quorum_submit(p->quorum, &command, RETRY_MS, nullptr, nullptr);
         }
         buffer_deinit(&command);
     }
@@ -261,7 +261,7 @@ static bool round_run(struct publisher *p, const struct changed *changed)
     const struct image_topic *t = image_find_topic(p->img, OFFSETS_TOPIC);
     bool fresh = false, done = true;
     if (!offsets_topic_is(t)) {
-        parts_reset(p, NULL);
+        parts_reset(p, nullptr);
         return true;
     }
     if (!uuid_equal(t->id, p->topic_id) || t->partitions_count != p->parts_count)
@@ -297,7 +297,7 @@ static void run(void *arg)
         if (rest_for(&p->pause, MAX(PAUSE_MS, clock_monotonic_ms() - began_ms)))
             break;
     }
-    parts_reset(p, NULL);
+    parts_reset(p, nullptr);
 }
 
 /* --- Other threads --- */
@@ -310,7 +310,7 @@ static void publisher_groups_changed(void *state, const struct slice *ids, size_
     bool was_idle = !c->all && c->ids.count == 0;
     FOR_EACH (id, ids, count) {
         c->all = c->all || slice_is_null(*id) || c->bytes > CHANGED_BYTES_MAX;
-        if (!c->all && map_put(&c->ids, *id, p) == NULL)
+        if (!c->all && map_put(&c->ids, *id, p) == nullptr)
             c->bytes += id->size + ENTRY_BYTES;
     }
     mutex_unlock(&p->lock);
@@ -323,10 +323,10 @@ static void publisher_applied(void *state, const struct image *img)
     struct publisher *p = state;
     const struct image_topic *t = image_find_topic(img, OFFSETS_TOPIC);
     bool ours = offsets_topic_is(t);
-    if (t != NULL && !ours && !p->warned)
+    if (t != nullptr && !ours && !p->warned)
         LOG_WARN("__consumer_offsets was created by a client, and does not show the offsets",
                  "way_out=\"delete the topic\" manual=docs/differences.md");
-    p->warned = t != NULL && !ours;
+    p->warned = t != nullptr && !ours;
     quorum_watch_groups(p->quorum, ours);
     if (ours && !p->started)
         p->started = thread_start(&p->thread, &BACKGROUND, "offsets topic", run, p) == 0;
@@ -350,7 +350,7 @@ static void publisher_stop(void *state)
     rest_end(&p->work);
     rest_end(&p->pause);
     if (p->started)
-        pthread_join(p->thread, NULL);
+        pthread_join(p->thread, nullptr);
 }
 
 static void publisher_free(void *state)

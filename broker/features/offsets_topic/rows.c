@@ -155,7 +155,7 @@ void rows_group_key(struct slice group, struct buffer *out)
 struct slice rows_key_group(struct slice key)
 {
     struct wire_reader r;
-    wire_reader_init(&r, key, NULL);
+    wire_reader_init(&r, key, nullptr);
     int16_t kind = wire_get_i16(&r);
     struct slice group = wire_get_string(&r, false, false);
     return r.err == 0 && (kind == KEY_OFFSET || kind == KEY_GROUP) ? group : SLICE_NULL;

@@ -14,7 +14,7 @@ static void *checksum_of(struct slice value)
 
 static void keys_free(struct map *keys)
 {
-    if (keys != NULL)
+    if (keys != nullptr)
         map_deinit(keys);
     free(keys);
 }
@@ -33,7 +33,7 @@ void written_see(struct written *w, struct slice key, struct slice value)
     if (slice_is_null(group))
         return;
     struct map *keys = map_find(&w->groups, group);
-    if (keys == NULL)
+    if (keys == nullptr)
         map_put(&w->groups, group, keys = mem_zalloc(sizeof(*keys)));
     if (slice_is_null(value))
         map_remove(keys, key);
@@ -50,7 +50,7 @@ static void rest_delete(struct map *rest, struct slice group, bool gone, written
 {
     struct buffer own = {0};
     rows_group_key(group, &own);
-    bool had_own = map_remove(rest, buffer_slice(&own)) != NULL;
+    bool had_own = map_remove(rest, buffer_slice(&own)) != nullptr;
     MAP_FOR_EACH (key, rest)
         emit(arg, key->key, SLICE_NULL);
     if (had_own || gone)
@@ -65,10 +65,10 @@ void written_update(struct written *w, struct slice group, const struct rows *ro
     FOR_EACH (row, rows->list.items, rows->list.count) {
         void *sum = checksum_of(row->value);
         map_put(now, row->key, sum);
-        if (before == NULL || map_remove(before, row->key) != sum)
+        if (before == nullptr || map_remove(before, row->key) != sum)
             emit(arg, row->key, row->value);
     }
-    if (before != NULL)
+    if (before != nullptr)
         rest_delete(before, group, now->count == 0, emit, arg);
     keys_free(before);
     if (now->count > 0)

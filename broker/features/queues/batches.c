@@ -17,7 +17,7 @@ static void aborted_add(void *arg, int64_t producer_id, int64_t first_offset)
 void batches_init(struct batches *b, struct replica_read *in, bool committed)
 {
     memset(b, 0, offsetof(struct batches, window));
-    in->aborted = committed ? aborted_add : NULL;
+    in->aborted = committed ? aborted_add : nullptr;
     in->arg = b;
 }
 

@@ -21,7 +21,7 @@ void losses_tell(struct queue *q)
     if (due_ms == INT64_MAX || (q->phase != QUEUE_GONE && due_ms > clock_monotonic_ms()))
         return;
     struct replica *r = queue_replica(q);
-    struct slice topic = r != NULL ? r->topic : SLICE("-");
+    struct slice topic = r != nullptr ? r->topic : SLICE("-");
     if (c->dropped > q->told.dropped)
         LOG_WARN("unfinished records of a queue were deleted",
                  "group=\"" SLICE_FMT "\" topic=" SLICE_FMT " partition=%d records=%ld",

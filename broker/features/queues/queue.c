@@ -49,7 +49,7 @@ struct queue *queue_ref(struct queue *q)
 
 void queue_unref(struct queue *q)
 {
-    if (q == NULL || atomic_fetch_sub(&q->refs, 1) > 1)
+    if (q == nullptr || atomic_fetch_sub(&q->refs, 1) > 1)
         return;
     share_deinit(&q->sp);
     charge_end(&q->charge);
@@ -196,7 +196,7 @@ static void watch(struct queue *q) HOLDS(q->lock)
     enum error_code err = ERR_NOT_LEADER_OR_FOLLOWER;
     q->data.offset = q->high_watermark;
     q->watching = true;
-    if (r == NULL || !waiter_park(r, &q->data, &err))
+    if (r == nullptr || !waiter_park(r, &q->data, &err))
         on_data(&q->data, err);
     replica_unref(r);
 }
@@ -207,8 +207,8 @@ static void serve_wait_list(struct queue *q) HOLDS(q->lock)
     int64_t offset;
     bool wanted = !queue_yields(q) && wait_list_wants(&q->wait_list, &q->sp, &offset);
     bool there = wanted && queue_log_has(q, offset);
-    struct share_seat *next = there ? wait_list_next(&q->wait_list) : NULL;
-    if (next != NULL)
+    struct share_seat *next = there ? wait_list_next(&q->wait_list) : nullptr;
+    if (next != nullptr)
         call(q, next);
     if (!q->watching && q->retry_ms == 0 &&
         ((wanted && !there) ||
@@ -266,9 +266,9 @@ static void timer_set(struct queue *q, int64_t at_ms) HOLDS(q->lock) ON(NET)
         return;
     int64_t ms = MAX(at_ms - clock_monotonic_ms(), (int64_t)0);
     struct timeval after = {.tv_sec = ms / 1000, .tv_usec = ms % 1000 * 1000};
-    if (q->timer == NULL)
+    if (q->timer == nullptr)
         q->timer = evtimer_new(q->queues->thread->base, on_timer, q);
-    CHECK(q->timer != NULL && event_add(q->timer, &after) == 0);
+    CHECK(q->timer != nullptr && event_add(q->timer, &after) == 0);
     q->timer_ms = at_ms;
 }
 
@@ -297,9 +297,9 @@ static void serve(struct queue *q) ON(NET)
     struct share_time time = queue_time(q);
     if (q->phase == QUEUE_GONE) {
         waiter_remove(&q->data);
-        if (q->timer != NULL)
+        if (q->timer != nullptr)
             event_free(q->timer);
-        q->timer = NULL;
+        q->timer = nullptr;
     } else {
         log_follow(q, time.now_ms);
         if (q->started)
@@ -360,7 +360,7 @@ void queue_start(struct queue *q, int64_t offset)
 static void begin_without_state(struct queue *q) HOLDS(q->lock)
 {
     struct replica *r = queue_replica(q);
-    int64_t end = r != NULL ? replica_view(r).log_end_offset : INT64_MAX;
+    int64_t end = r != nullptr ? replica_view(r).log_end_offset : INT64_MAX;
     int64_t start = q->is_first ? q->noted_start : MIN(q->noted_start, end);
     replica_unref(r);
     begin(q, &(struct share_update){.start_offset = MAX(start, (int64_t)0)}, start <= end);
@@ -372,7 +372,7 @@ static void on_loaded(void *arg, const struct share_update *state)
     mutex_lock(&q->lock);
     if (q->phase == QUEUE_LOADING) {
         q->phase = QUEUE_SERVING;
-        if (state != NULL)
+        if (state != nullptr)
             begin(q, state, false);
         else if (q->noted_start != SHARE_START_UNSET)
             begin_without_state(q);
@@ -474,9 +474,9 @@ void queue_end(struct queue *q)
         return;
     q->phase = QUEUE_GONE;
     losses_tell(q);
-    if (q->claim != NULL)
+    if (q->claim != nullptr)
         claim_close(q->claim);
-    q->claim = NULL;
+    q->claim = nullptr;
     kept_read_drop(&q->kept);
     waits_end(q, INT64_MAX, INT64_MAX, ERR_NOT_LEADER_OR_FOLLOWER);
     call_all(q);
@@ -489,7 +489,7 @@ enum error_code queue_acknowledge(struct queue *q, const struct share_acks *acks
                                   struct queue_wait *w, const char **reason)
 {
     enum error_code err = ERR_UNKNOWN_TOPIC_OR_PARTITION;
-    *reason = NULL;
+    *reason = nullptr;
     mutex_lock(&q->lock);
     if (q->phase == QUEUE_GONE) {
         err = ERR_NOT_LEADER_OR_FOLLOWER;

@@ -43,7 +43,7 @@ enum error_code queue_see_log(struct queue *q)
     struct replica_read in = queue_read_at(q, q->high_watermark);
     struct partition_read read;
     int32_t better;
-    if (r == NULL)
+    if (r == nullptr)
         return ERR_NOT_LEADER_OR_FOLLOWER;
     enum error_code err = replica_read(r, &in, &read, &better);
     replica_unref(r);
@@ -75,8 +75,8 @@ static int64_t end_now(const struct queue *q) HOLDS(q->lock)
 {
     struct replica *r = queue_replica(q);
     struct replica_offset end;
-    bool known = r != NULL && replica_list_offset(r, q->leader_epoch, -1, READ_TO_HIGH_WATERMARK,
-                                                  &end) == ERR_NONE;
+    bool known = r != nullptr && replica_list_offset(r, q->leader_epoch, -1, READ_TO_HIGH_WATERMARK,
+                                                     &end) == ERR_NONE;
     replica_unref(r);
     return known ? end.offset : -1;
 }
@@ -131,7 +131,7 @@ static enum error_code read_cached(struct queue *q, struct taking *t, struct rep
     t->kept = kept_read_find(&q->kept, in.offset, t->ask->bytes_max, &kept);
     in.bytes_max = t->kept ? -1 : in.bytes_max;
     in.reading_since_ms = t->ask->reading_since_ms;
-    enum error_code err = t->kept || t->ask->cold == NULL
+    enum error_code err = t->kept || t->ask->cold == nullptr
                               ? replica_read(t->replica, &in, read, &better)
                               : cold_reads_try(t->ask->cold, t->replica, &in,
                                                (struct cold_terms){0}, read, &better, &t->cold);
@@ -236,7 +236,7 @@ static enum error_code take_locked(struct queue *q, struct taking *t) HOLDS(q->l
         return ERR_NOT_LEADER_OR_FOLLOWER;
     if (queue_yields(q))
         return ERR_NONE;
-    if (t->replica == NULL || !self_has_lease(q->queues->parts.self))
+    if (t->replica == nullptr || !self_has_lease(q->queues->parts.self))
         return ERR_NOT_LEADER_OR_FOLLOWER;
     if (!q->started)
         return ERR_NONE;
@@ -308,8 +308,8 @@ int64_t queue_bytes_ready(struct queue *q)
     b.end_offset = q->readable_end;
     queue_settle(q);
     mutex_unlock(&q->lock);
-    struct replica *r = some ? queue_replica(q) : NULL;
-    some = r != NULL && replica_ask(r, bytes_between, &b) == ERR_NONE;
+    struct replica *r = some ? queue_replica(q) : nullptr;
+    some = r != nullptr && replica_ask(r, bytes_between, &b) == ERR_NONE;
     replica_unref(r);
     return some ? b.bytes : 0;
 }
@@ -320,8 +320,8 @@ int64_t queue_oldest_ms(struct queue *q)
     int64_t offset = share_oldest_offset(&q->sp);
     if (offset >= q->high_watermark)
         return -1;
-    struct replica *r = offset != q->oldest_offset ? queue_replica(q) : NULL;
-    if (r != NULL) {
+    struct replica *r = offset != q->oldest_offset ? queue_replica(q) : nullptr;
+    if (r != nullptr) {
         struct page_miss miss;
         page_cache_only_begin(&miss);
         int64_t ms = replica_time_at(r, offset);

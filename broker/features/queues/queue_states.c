@@ -103,9 +103,9 @@ static void on_timer(evutil_socket_t fd, short what, void *arg)
 static void again_at(struct queue_states *h, int64_t at_ms)
 {
     int64_t left_ms = at_ms - clock_monotonic_ms(), ms = MAX(left_ms, (int64_t)1);
-    if (h->timer == NULL)
+    if (h->timer == nullptr)
         h->timer = evtimer_new(h->thread->base, on_timer, h);
-    CHECK(h->timer != NULL);
+    CHECK(h->timer != nullptr);
     event_add(h->timer, &(struct timeval){.tv_sec = ms / 1000, .tv_usec = ms % 1000 * 1000});
 }
 
@@ -138,7 +138,7 @@ static bool topic_tend(struct queue_states *h, const struct image *img, int32_t 
     struct buffer command = {0};
     if (may && left && state_topic_extend(img, wanted, rng_system_uuid(), &command))
         submit(h, &command);
-    for (int32_t i = 0; t != NULL && i < t->partitions_count; i++) {
+    for (int32_t i = 0; t != nullptr && i < t->partitions_count; i++) {
         if (t->partitions[i].leader != h->parts.self->id ||
             !own_topic_replicate(img, t, i, &command))
             continue;
@@ -309,7 +309,7 @@ static bool claim_is_outdated(const struct claim *c)
     const struct image_share *row = image_find_share(img, k->group, k->topic_id, k->partition);
     const struct image_topic *t = image_find_topic_by_id(img, k->topic_id);
     const struct image_partition *p = image_find_partition(t, k->partition);
-    bool outdated = row == NULL || row->epoch != c->state.state_epoch || p == NULL ||
+    bool outdated = row == nullptr || row->epoch != c->state.state_epoch || p == nullptr ||
                     (c->state.ticket < 0 && p->leader != c->states->parts.self->id);
     image_unref(img);
     return outdated;
@@ -321,19 +321,19 @@ static bool claim_is_outdated(const struct claim *c)
 static void sender_note(struct sender *l, const char *cause)
 {
     int64_t now_ms = clock_monotonic_ms();
-    if (cause == NULL && l->failed_ms == 0)
+    if (cause == nullptr && l->failed_ms == 0)
         return;
-    l->failed_ms = cause == NULL ? 0 : l->failed_ms != 0 ? l->failed_ms : now_ms;
-    l->pause_ms = cause == NULL ? 0 : backoff_next_ms(RETRY_MS, RETRY_MS_MAX, l->pause_ms);
+    l->failed_ms = cause == nullptr ? 0 : l->failed_ms != 0 ? l->failed_ms : now_ms;
+    l->pause_ms = cause == nullptr ? 0 : backoff_next_ms(RETRY_MS, RETRY_MS_MAX, l->pause_ms);
     l->retry_ms = now_ms + l->pause_ms;
     mutex_lock(&l->states->lock);
     l->waits[0] = '\0';
-    if (cause != NULL)
+    if (cause != nullptr)
         snprintf(l->waits, sizeof(l->waits),
                  "Its state cannot be stored in partition %d of " SLICE_FMT ": %s.",
                  l->state_partition, SLICE_ARG(QUEUES_TOPIC), cause);
     mutex_unlock(&l->states->lock);
-    bool lasts = cause != NULL && now_ms - l->failed_ms >= PATIENCE_MS;
+    bool lasts = cause != nullptr && now_ms - l->failed_ms >= PATIENCE_MS;
     if (lasts && !l->logged)
         LOG_WARN("could not store the state of share groups, trying again",
                  "topic=" SLICE_FMT " partition=%d reason=\"%s\"", SLICE_ARG(QUEUES_TOPIC),
@@ -359,7 +359,7 @@ static void sender_answered(void *arg, const struct store_shares_response *out)
         failure = err != ERR_NONE ? err : failure;
         progress = progress || err == ERR_NONE;
     }
-    sender_note(l, progress ? NULL : state_error_text(failure));
+    sender_note(l, progress ? nullptr : state_error_text(failure));
     mutex_lock(&h->lock);
     FOR_EACH (c, l->asked.items, l->asked.count) {
         (*c)->asking = false;
@@ -378,8 +378,8 @@ static struct claim *sender_next(struct sender *l)
 {
     mutex_lock(&l->states->lock);
     struct list *link = list_pop_front(&l->ready);
-    struct claim *c = link != NULL ? CONTAINER_OF(link, struct claim, ready_link) : NULL;
-    if (c != NULL)
+    struct claim *c = link != nullptr ? CONTAINER_OF(link, struct claim, ready_link) : nullptr;
+    if (c != nullptr)
         c->asking = true;
     mutex_unlock(&l->states->lock);
     return c;
@@ -395,7 +395,7 @@ static void sender_send(struct sender *l, struct uuid topic_id, const struct ima
     arena_init(&l->arena, 0);
     vec_clear(&l->asked);
     vec_clear(&l->changes);
-    while (bytes < CALL_BYTES && (c = sender_next(l)) != NULL) {
+    while (bytes < CALL_BYTES && (c = sender_next(l)) != nullptr) {
         if (c->state.ticket < 0 && claim_is_outdated(c)) {
             claim_fence(c);
             c->asking = false; /* other threads look no further than `ended` */
@@ -424,18 +424,18 @@ static bool sender_run(struct sender *l, const struct image *img, int64_t now_ms
 {
     const struct image_topic *t = state_topic_find(img);
     const struct image_partition *p = image_find_partition(t, l->state_partition);
-    const struct image_broker *leader = p != NULL ? image_find_broker(img, p->leader) : NULL;
+    const struct image_broker *leader = p != nullptr ? image_find_broker(img, p->leader) : nullptr;
     if (now_ms < l->retry_ms)
-        return p != NULL;
-    if (leader != NULL)
+        return p != nullptr;
+    if (leader != nullptr)
         sender_send(l, t->id, leader);
-    else if (p != NULL)
+    else if (p != nullptr)
         sender_note(l, state_error_text(ERR_LEADER_NOT_AVAILABLE));
-    else if (t == NULL && image_find_topic(img, QUEUES_TOPIC) != NULL)
+    else if (t == nullptr && image_find_topic(img, QUEUES_TOPIC) != nullptr)
         sender_note(l, "a client has created a topic of that name, which has to be deleted");
     else
         sender_note(l, "it is being created");
-    return p != NULL;
+    return p != nullptr;
 }
 
 /* --- A round --- */
@@ -450,7 +450,7 @@ static void image_take(struct queue_states *h, struct image *img) ON(NET)
         if (!c->ended && claim_is_outdated(c))
             vec_push(&outdated, c);
     FOR_EACH (l, h->senders.items, h->senders.count)
-        if (*l != NULL)
+        if (*l != nullptr)
             (*l)->retry_ms = (*l)->pause_ms = 0;
     mutex_unlock(&h->lock);
     FOR_EACH (c, outdated.items, outdated.count)
@@ -462,11 +462,11 @@ static void image_take(struct queue_states *h, struct image *img) ON(NET)
 /* Returns the first sender from *state partition on that has something to send, or NULL. */
 static struct sender *sender_find(struct queue_states *h, int32_t *state_partition)
 {
-    struct sender *found = NULL;
+    struct sender *found = nullptr;
     mutex_lock(&h->lock);
-    while (found == NULL && (size_t)*state_partition < h->senders.count) {
+    while (found == nullptr && (size_t)*state_partition < h->senders.count) {
         struct sender *l = h->senders.items[(*state_partition)++];
-        found = l != NULL && !l->busy && !list_is_empty(&l->ready) ? l : NULL;
+        found = l != nullptr && !l->busy && !list_is_empty(&l->ready) ? l : nullptr;
     }
     mutex_unlock(&h->lock);
     return found;
@@ -486,7 +486,7 @@ static void round_run(struct queue_states *h)
     struct sender *l;
     if (applied)
         image_take(h, img);
-    for (int32_t state_partition = 0; (l = sender_find(h, &state_partition)) != NULL;) {
+    for (int32_t state_partition = 0; (l = sender_find(h, &state_partition)) != nullptr;) {
         if (!sender_run(l, img, now_ms))
             wanted = l->state_partition;
         if (!l->busy)
@@ -516,7 +516,7 @@ static void on_kick(struct inbox_message *message)
 void queue_states_applied(struct queue_states *h, const struct image *img)
 {
     mutex_lock(&h->lock);
-    if (h->senders.count > 0 || state_topic_find(img) != NULL) {
+    if (h->senders.count > 0 || state_topic_find(img) != nullptr) {
         h->applied = true;
         kick(h);
     }
@@ -531,8 +531,8 @@ void queue_states_serve(struct queue_states *h, const struct state_call *call)
 static struct sender *sender_get(struct queue_states *h, int32_t state_partition) HOLDS(h->lock)
 {
     while (h->senders.count <= (size_t)state_partition)
-        vec_push(&h->senders, NULL);
-    if (h->senders.items[state_partition] == NULL) {
+        vec_push(&h->senders, nullptr);
+    if (h->senders.items[state_partition] == nullptr) {
         struct sender *l = h->senders.items[state_partition] = mem_alloc(sizeof(*l));
         *l = (struct sender){.states = h, .state_partition = state_partition};
         list_init(&l->ready);
@@ -617,10 +617,10 @@ static void on_stop(void *arg)
     thread_assert(&NET);
     struct queue_states *h = arg;
     h->stopped = true;
-    if (h->timer != NULL)
+    if (h->timer != nullptr)
         event_free(h->timer);
     letters_office_stop(h->office);
-    state_routes_prune(&h->routes, NULL);
+    state_routes_prune(&h->routes, nullptr);
     state_host_stop(h->host);
 }
 
@@ -632,7 +632,7 @@ void queue_states_stop(struct queue_states *h)
 void queue_states_free(struct queue_states *h)
 {
     FOR_EACH (l, h->senders.items, h->senders.count) {
-        if (*l == NULL)
+        if (*l == nullptr)
             continue;
         vec_deinit(&(*l)->asked);
         vec_deinit(&(*l)->changes);

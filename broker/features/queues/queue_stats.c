@@ -37,8 +37,8 @@ static const struct image_share *shares_of(const struct queue_stats *c, struct s
                                            int *count)
 {
     *count = 0;
-    if (c->img == NULL)
-        return NULL;
+    if (c->img == nullptr)
+        return nullptr;
     return slice_is_null(group) ? image_shares(c->img, count)
                                 : image_shares_of(c->img, group, count);
 }
@@ -47,13 +47,13 @@ static struct queue_row *rows_of(const struct queue_stats *c, struct slice group
 {
     int all;
     const struct image_share *first = shares_of(c, group, count);
-    if (*count > 0 && c->all != NULL)
+    if (*count > 0 && c->all != nullptr)
         return c->all + (first - image_shares(c->img, &all));
     for (int i = 0; *count > 0 && i < c->question.groups_count; i++)
         if (slice_equal(c->groups[i], group))
             return c->rows[i];
     *count = 0;
-    return NULL;
+    return nullptr;
 }
 
 static struct queue_row *rows_new(struct queue_stats *c, struct slice group)
@@ -84,7 +84,8 @@ static struct queue_row *rows_new(struct queue_stats *c, struct slice group)
 void queue_stats_want(struct queue_stats *c, struct slice group)
 {
     int count;
-    if (c->all != NULL || shares_of(c, group, &count) == NULL || rows_of(c, group, &count) != NULL)
+    if (c->all != nullptr || shares_of(c, group, &count) == nullptr ||
+        rows_of(c, group, &count) != nullptr)
         return;
     if (slice_is_null(group) || c->question.groups_count == NAMED_MAX) {
         c->missing = 0;
@@ -107,8 +108,8 @@ static struct queue_row *find(const struct queue_stats *c, struct slice group, s
     int count;
     struct queue_row *rows = rows_of(c, group, &count);
     const struct image_share *share =
-        rows != NULL ? image_find_share(c->img, group, topic_id, partition) : NULL;
-    return share != NULL ? rows + (share - image_shares_of(c->img, group, &count)) : NULL;
+        rows != nullptr ? image_find_share(c->img, group, topic_id, partition) : nullptr;
+    return share != nullptr ? rows + (share - image_shares_of(c->img, group, &count)) : nullptr;
 }
 
 const struct queue_row *queue_stats_find(const struct queue_stats *c, struct slice group,
@@ -136,7 +137,7 @@ void queue_stats_take(struct queue_stats *c, const struct queue_figures_response
 {
     FOR_EACH (told, answer->rows, answer->rows_count) {
         struct queue_row *row = find(c, told->group, told->topic_id, told->partition);
-        if (row == NULL || told->state_epoch < row->state_epoch ||
+        if (row == nullptr || told->state_epoch < row->state_epoch ||
             (row->loaded && (!told->loaded || told->leader_epoch <= row->leader_epoch)))
             continue;
         struct queue_row before = *row;

@@ -192,8 +192,8 @@ void queue_work(void *queue)
 {
     struct queue *q = queue;
     mutex_lock(&q->lock);
-    struct replica *r = q->phase == QUEUE_SERVING ? queue_replica(q) : NULL;
-    enum error_code err = r == NULL    ? ERR_NOT_LEADER_OR_FOLLOWER
+    struct replica *r = q->phase == QUEUE_SERVING ? queue_replica(q) : nullptr;
+    enum error_code err = r == nullptr ? ERR_NOT_LEADER_OR_FOLLOWER
                           : q->started ? look_once(q, r)
                                        : start_find(q, r);
     if (err != ERR_NONE)

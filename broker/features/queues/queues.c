@@ -31,7 +31,7 @@ struct queue *queues_find(struct queues *s, const struct image_share *row)
     struct queue_key key = key_of(row);
     mutex_lock(&s->lock);
     struct queue *q = map_find(&s->queues, MAP_KEY(key));
-    q = q != NULL && q->phase != QUEUE_GONE ? queue_ref(q) : NULL;
+    q = q != nullptr && q->phase != QUEUE_GONE ? queue_ref(q) : nullptr;
     mutex_unlock(&s->lock);
     return q;
 }
@@ -86,7 +86,7 @@ static void counts_add(struct share_counts *sum, const struct share_counts *c)
 static const struct image_partition *partition_of(const struct image *img,
                                                   const struct image_share *row)
 {
-    const struct image_topic *topic = img ? image_find_topic_by_id(img, row->topic_id) : NULL;
+    const struct image_topic *topic = img ? image_find_topic_by_id(img, row->topic_id) : nullptr;
     return image_find_partition(topic, row->partition);
 }
 
@@ -94,7 +94,7 @@ static bool has_row(const struct image *img, const struct image_share *row)
 {
     const struct image_share *found =
         image_find_share(img, row->group, row->topic_id, row->partition);
-    return found != NULL && found->epoch == row->epoch;
+    return found != nullptr && found->epoch == row->epoch;
 }
 
 /* A leader that also leads the very next epoch keeps its locks: nobody can have led in between.
@@ -113,7 +113,7 @@ static void queue_follow(struct queues *s, struct queue *q, const struct image *
     const struct image_partition *p = partition_of(img, &q->row);
     struct queue_key key = key_of(&q->row);
     mutex_lock(&q->lock);
-    if (p == NULL || !has_row(img, &q->row))
+    if (p == nullptr || !has_row(img, &q->row))
         queue_end(q);
     else if (p->leader != s->parts.self->id)
         queue_give_way(q);
@@ -171,7 +171,7 @@ static bool has_no_predecessor(const struct image *before, const struct image_sh
 {
     const struct image_partition *was = partition_of(before, row);
     return p->leader_epoch == 0 ||
-           (was != NULL && was->leader_epoch == p->leader_epoch && !has_row(before, row));
+           (was != nullptr && was->leader_epoch == p->leader_epoch && !has_row(before, row));
 }
 
 /* Returns true if the queue waits for its former leader. */
@@ -181,7 +181,7 @@ static bool row_follow(struct queues *s, const struct image *before, const struc
     const struct image_partition *p = partition_of(s->image, row);
     struct queue_key key = key_of(row);
     struct queue *q = map_find(&s->queues, MAP_KEY(key));
-    bool is_new = q == NULL;
+    bool is_new = q == nullptr;
     if (is_new)
         q = queue_new(s, row, p->leader_epoch, s->image->index);
     mutex_lock(&q->lock);
@@ -217,7 +217,7 @@ static void all_follow(struct queues *s, const struct image *img) HOLDS(s->sync_
 
 static void table_sync(struct queues *s, const struct image *before) HOLDS(s->sync_lock)
 {
-    const struct image_share *last = NULL;
+    const struct image_share *last = nullptr;
     struct share_settings group;
     struct queue_settings settings;
     bool awaits = false;
@@ -228,9 +228,9 @@ static void table_sync(struct queues *s, const struct image *before) HOLDS(s->sy
     const struct image_share *rows = image_shares(s->image, &count);
     FOR_EACH (row, rows, count) {
         const struct image_partition *p = partition_of(s->image, row);
-        if (p == NULL || p->leader != s->parts.self->id)
+        if (p == nullptr || p->leader != s->parts.self->id)
             continue;
-        bool other_group = last == NULL || !slice_equal(last->group, row->group);
+        bool other_group = last == nullptr || !slice_equal(last->group, row->group);
         if (other_group)
             group = share_settings_of(s->parts.config, s->image, row->group);
         if (other_group || !uuid_equal(last->topic_id, row->topic_id))
@@ -267,7 +267,7 @@ static void on_sync_timer(evutil_socket_t fd, short what, void *arg)
 static void sync_timer_set(void *arg)
 {
     struct queues *s = arg;
-    if (s->sync_timer != NULL && !evtimer_pending(s->sync_timer, NULL))
+    if (s->sync_timer != nullptr && !evtimer_pending(s->sync_timer, nullptr))
         event_add(s->sync_timer, &(struct timeval){.tv_usec = SYNC_MS * 1000});
 }
 
@@ -285,7 +285,7 @@ static void timers_start(void *arg)
     s->succession = succession_new(s);
     s->sync_timer = evtimer_new(s->thread->base, on_sync_timer, s);
     s->note_timer = evtimer_new(s->thread->base, starts_note, s);
-    CHECK(s->sync_timer != NULL && s->note_timer != NULL);
+    CHECK(s->sync_timer != nullptr && s->note_timer != nullptr);
 }
 
 static int queues_start(const struct services *parts, void **state)
@@ -309,7 +309,7 @@ static void timers_stop(void *arg)
     succession_stop(s->succession);
     event_free(s->sync_timer);
     event_free(s->note_timer);
-    s->sync_timer = s->note_timer = NULL;
+    s->sync_timer = s->note_timer = nullptr;
 }
 
 static void queues_stop(void *state)
@@ -317,7 +317,7 @@ static void queues_stop(void *state)
     struct queues *s = state;
     mutex_lock(&s->sync_lock);
     s->stopped = true;
-    all_follow(s, NULL);
+    all_follow(s, nullptr);
     mutex_unlock(&s->sync_lock);
     net_call_wait(s->thread, timers_stop, s);
     queue_states_stop(s->states);
@@ -347,8 +347,8 @@ void queues_release(struct queues *s, struct slice group, const struct session_v
     struct image *img = quorum_image(s->parts.quorum);
     FOR_EACH (p, view->partitions, view->count) {
         const struct image_share *row = image_find_share(img, group, p->topic_id, p->index);
-        struct queue *q = row != NULL ? queues_find(s, row) : NULL;
-        if (q != NULL)
+        struct queue *q = row != nullptr ? queues_find(s, row) : nullptr;
+        if (q != nullptr)
             queue_release(q, view->holder, clean);
         queue_unref(q);
     }
@@ -373,7 +373,7 @@ static void queues_connection_lost(void *state, uint64_t connection)
 static void why_find(const struct queue *q, char why[QUEUE_WHY_SIZE]) HOLDS(q->lock)
 {
     struct claim_figures claim = {0};
-    if (q->claim != NULL)
+    if (q->claim != nullptr)
         claim_figures(q->claim, &claim);
     const char *waits = claim.state_waits[0] != '\0' ? claim.state_waits : claim.letters_wait;
     if (q->phase == QUEUE_AWAITING)

@@ -46,7 +46,8 @@ static enum error_code records_check(struct queue *q, const struct queues_redriv
         return err;
     mutex_unlock(&q->lock);
     struct replica *r = queue_replica(q);
-    err = r != NULL ? letters_seek(r, in->offsets, in->offsets_count) : ERR_NOT_LEADER_OR_FOLLOWER;
+    err =
+        r != nullptr ? letters_seek(r, in->offsets, in->offsets_count) : ERR_NOT_LEADER_OR_FOLLOWER;
     replica_unref(r);
     mutex_lock(&q->lock);
     enum error_code now = bounds_check(q, in);
@@ -76,14 +77,14 @@ void queues_redrive(struct queues *s, const struct queues_redrive *in)
 {
     struct image *img = quorum_image(s->parts.quorum);
     const struct image_share *row =
-        img ? image_find_share(img, in->group, in->topic_id, in->partition) : NULL;
+        img ? image_find_share(img, in->group, in->topic_id, in->partition) : nullptr;
     struct redriving *r = mem_alloc(sizeof(*r));
     *r = (struct redriving){
-        .wait = {.done = redriven}, .in = *in, .queue = row ? queues_find(s, row) : NULL};
-    if (r->queue != NULL)
+        .wait = {.done = redriven}, .in = *in, .queue = row ? queues_find(s, row) : nullptr};
+    if (r->queue != nullptr)
         work_queue_run(folder_work(&s->parts, in->topic_id, in->partition), redrive_run, r);
     else
-        redriven(&r->wait, row == NULL ? ERR_GROUP_ID_NOT_FOUND : ERR_NOT_LEADER_OR_FOLLOWER);
+        redriven(&r->wait, row == nullptr ? ERR_GROUP_ID_NOT_FOUND : ERR_NOT_LEADER_OR_FOLLOWER);
     image_unref(img);
 }
 
@@ -111,21 +112,21 @@ enum error_code queues_redrive_turn(struct queues *s, struct slice group, int64_
     struct image *img = quorum_image(s->parts.quorum);
     int64_t now_ms = clock_monotonic_ms();
     int rows = 0;
-    if (img != NULL)
+    if (img != nullptr)
         (void)image_shares_of(img, group, &rows);
     image_unref(img);
     mutex_lock(&s->lock);
     turns_sweep(s, now_ms);
     struct turn *t = map_find(&s->turns, group);
-    bool busy = t != NULL && t->number != turn;
-    *had = t != NULL && !busy;
+    bool busy = t != nullptr && t->number != turn;
+    *had = t != nullptr && !busy;
     /* A group without queues has nothing to redrive, and so cannot fill the table. */
-    if (t == NULL && rows > 0) {
+    if (t == nullptr && rows > 0) {
         t = mem_alloc(sizeof(*t) + group.size);
         *t = (struct turn){slice_of(memcpy(t + 1, group.data, group.size), group.size), turn, 0};
         map_put(&s->turns, group, t);
     }
-    if (t != NULL && !busy)
+    if (t != nullptr && !busy)
         t->end_ms = ends ? now_ms : now_ms + TURN_MS;
     mutex_unlock(&s->lock);
     return busy ? ERR_OPERATION_NOT_ATTEMPTED : ERR_NONE;

@@ -37,7 +37,7 @@ struct sessions *sessions_new(int32_t count_max)
 
 static void session_free(struct session *s)
 {
-    if (s == NULL)
+    if (s == nullptr)
         return;
     charge_end(&s->charge);
     vec_deinit(&s->partitions);
@@ -81,18 +81,18 @@ static struct slice group_of(const struct session *s)
 /* The member has gone on, so its fetch waits no longer. */
 static void caller_dismiss(struct session *s, bool ended)
 {
-    if (s->caller == NULL)
+    if (s->caller == nullptr)
         return;
     atomic_store(&s->caller->hurried, true);
     atomic_store(&s->caller->ended, ended);
     queue_caller_wake(s->caller);
-    s->caller = NULL;
+    s->caller = nullptr;
 }
 
 static bool contains(const struct session_partition *sorted, size_t count,
                      const struct session_partition *p)
 {
-    return count > 0 && bsearch(p, sorted, count, sizeof(*p), session_partition_compare) != NULL;
+    return count > 0 && bsearch(p, sorted, count, sizeof(*p), session_partition_compare) != nullptr;
 }
 
 /* Returns false, and changes nothing, if there is no memory for it. */
@@ -125,16 +125,16 @@ static bool partitions_change(struct session *s, const struct session_request *i
 static enum error_code session_enter(struct sessions *ss, const struct session_request *in,
                                      struct session **found) HOLDS(ss->lock)
 {
-    struct session *s = *found, *created = NULL;
-    if (s == NULL && in->epoch != SESSION_EPOCH_OPEN)
+    struct session *s = *found, *created = nullptr;
+    if (s == nullptr && in->epoch != SESSION_EPOCH_OPEN)
         return ERR_SHARE_SESSION_NOT_FOUND;
     if (in->epoch == SESSION_EPOCH_CLOSE)
         return ERR_NONE;
     if (in->epoch != SESSION_EPOCH_OPEN && in->epoch != s->epoch)
         return ERR_INVALID_SHARE_SESSION_EPOCH;
-    if (s == NULL && ss->table.count >= (size_t)ss->count_max)
+    if (s == nullptr && ss->table.count >= (size_t)ss->count_max)
         return ERR_SHARE_SESSION_LIMIT_REACHED;
-    if (s == NULL) {
+    if (s == nullptr) {
         s = created = mem_alloc(sizeof(*s));
         *s = (struct session){.key = key_of(in), .holder = keys_hash(in->member)};
     }
@@ -142,7 +142,7 @@ static enum error_code session_enter(struct sessions *ss, const struct session_r
         session_free(created);
         return ERR_SHARE_SESSION_LIMIT_REACHED;
     }
-    if (created != NULL)
+    if (created != nullptr)
         map_put(&ss->table, buffer_slice(&s->key), s);
     s->epoch = in->epoch == INT32_MAX ? 1 : in->epoch + 1;
     *found = s;
@@ -160,11 +160,11 @@ enum error_code sessions_begin(struct sessions *ss, const struct session_request
     enum error_code err = session_enter(ss, in, &s);
     if (err == ERR_NONE) {
         caller_dismiss(s, in->epoch <= SESSION_EPOCH_OPEN || s->connection != in->connection);
-        s->caller = closes ? NULL : in->caller;
+        s->caller = closes ? nullptr : in->caller;
         s->connection = in->connection;
         out->holder = s->holder;
         out->turn = s->turn;
-        out->count = in->caller != NULL || closes ? (int32_t)s->partitions.count : 0;
+        out->count = in->caller != nullptr || closes ? (int32_t)s->partitions.count : 0;
         out->partitions = arena_need(arena, sizeof(*out->partitions) * (size_t)out->count);
         if (out->count > 0)
             memcpy(out->partitions, s->partitions.items,
@@ -182,10 +182,10 @@ void sessions_leave(struct sessions *ss, const struct session_request *in, int32
     struct buffer key = key_of(in);
     mutex_lock(&ss->lock);
     struct session *s = map_find(&ss->table, buffer_slice(&key));
-    if (s != NULL)
+    if (s != nullptr)
         s->turn = turn;
-    if (s != NULL && s->caller == in->caller)
-        s->caller = NULL;
+    if (s != nullptr && s->caller == in->caller)
+        s->caller = nullptr;
     mutex_unlock(&ss->lock);
     buffer_deinit(&key);
 }

@@ -25,7 +25,7 @@ static void timer_set(void *arg)
     int64_t ms = atomic_load(&s->note_need) == NOTE_SOON
                      ? MAX(s->noted_ms + APART_MS - clock_monotonic_ms(), (int64_t)0)
                      : LATER_MS;
-    if (s->note_timer != NULL)
+    if (s->note_timer != nullptr)
         event_add(s->note_timer, &(struct timeval){ms / 1000, ms % 1000 * 1000});
 }
 
@@ -61,7 +61,7 @@ void starts_note(evutil_socket_t fd, short what, void *queues)
     for (size_t at = 0; at < starts.count; at += STARTS_AT_ONCE) {
         struct note_share_starts c = {starts.items + at,
                                       (int32_t)MIN(starts.count - at, (size_t)STARTS_AT_ONCE)};
-        quorum_submit(s->parts.quorum, COMMAND(note_share_starts, &c), SUBMIT_MS, NULL, NULL);
+        quorum_submit(s->parts.quorum, COMMAND(note_share_starts, &c), SUBMIT_MS, nullptr, nullptr);
     }
     vec_deinit(&starts);
     queue_list_deinit(&list);

@@ -33,7 +33,7 @@ struct round {
 static struct report *report_get(struct succession *su, int32_t node_id)
 {
     struct report *h = map_find(&su->reports, MAP_KEY(node_id));
-    if (h == NULL) {
+    if (h == nullptr) {
         h = mem_alloc(sizeof(*h));
         *h = (struct report){.heard = -1};
         map_put(&su->reports, MAP_KEY(node_id), h);
@@ -49,7 +49,7 @@ static bool is_free(const struct round *r, const struct queue *q)
             continue;
         const struct report *h = report_get(r->succession, (*b)->node_id);
         if (h->heard < q->image_index ||
-            vec_search(&h->leaving, &p, session_partition_compare) != NULL)
+            vec_search(&h->leaving, &p, session_partition_compare) != nullptr)
             return false;
     }
     return q->image_index <= r->image->index;
@@ -97,7 +97,7 @@ static void round_done(void *arg)
 {
     struct round *r = arg;
     struct succession *su = r->succession;
-    if (claim_free_queues(r) && su->timer != NULL && r->number == su->rounds) {
+    if (claim_free_queues(r) && su->timer != nullptr && r->number == su->rounds) {
         event_add(su->timer, &(struct timeval){.tv_usec = su->again_ms * 1000});
         su->again_ms = MIN(su->again_ms + 1, (int64_t)AGAIN_MS_MAX);
     }
@@ -133,7 +133,7 @@ static void on_timer(evutil_socket_t fd, short what, void *arg)
 
 void succession_ask(struct succession *su)
 {
-    if (su->timer == NULL)
+    if (su->timer == nullptr)
         return;
     event_del(su->timer);
     su->again_ms = AGAIN_MS;
@@ -145,14 +145,14 @@ struct succession *succession_new(struct queues *s)
     struct succession *su = mem_zalloc(sizeof(*su));
     su->queues = s;
     su->timer = evtimer_new(s->thread->base, on_timer, su);
-    CHECK(su->timer != NULL);
+    CHECK(su->timer != nullptr);
     return su;
 }
 
 void succession_stop(struct succession *su)
 {
     event_free(su->timer);
-    su->timer = NULL;
+    su->timer = nullptr;
 }
 
 void succession_free(struct succession *su)

@@ -176,10 +176,10 @@ void why_queue_holds(struct why *w, const struct why_span *s)
     queue_holds_read(w->img, &holds);
     for (int32_t i = s->first, told = 0; i < s->end; i++) {
         const struct image_share *row = queue_holds_find(&holds, s->topic->id, i);
-        bool all = row != NULL;
+        bool all = row != nullptr;
         if (!all)
             row = queue_holds_find_delayed(&holds, s->topic->id, i);
-        if (row == NULL || told++ >= WHY_SHOWN)
+        if (row == nullptr || told++ >= WHY_SHOWN)
             continue;
         why_say(w, WHY_FACT,
                 all ? "Retention and compaction of partition %d stop at offset %lld, because "

@@ -59,7 +59,7 @@ void queues_put_off(void *state, const struct image *img, struct map *handovers)
         struct handover_key key = {q->row.topic_id, q->row.partition};
         const struct image_topic *topic = image_find_topic_by_id(img, key.topic_id);
         const struct image_partition *p = image_find_partition(topic, key.partition);
-        if (p == NULL || p->leader != s->parts.self->id)
+        if (p == nullptr || p->leader != s->parts.self->id)
             continue;
         mutex_lock(&q->lock);
         if (p->successor < 0 ||

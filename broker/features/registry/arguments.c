@@ -8,16 +8,17 @@
 
 const struct json *decision_field(const struct json *map, const char *name)
 {
-    const struct json *value = map != NULL && map->kind == JSON_MAP ? json_get(map, name) : NULL;
-    return value != NULL && value->kind != JSON_NULL ? value : NULL;
+    const struct json *value =
+        map != nullptr && map->kind == JSON_MAP ? json_get(map, name) : nullptr;
+    return value != nullptr && value->kind != JSON_NULL ? value : nullptr;
 }
 
 struct slice decision_text(struct decision *d, const struct json *map, const char *name)
 {
     const struct json *value = decision_field(map, name);
-    if (value != NULL && value->kind == JSON_STRING)
+    if (value != nullptr && value->kind == JSON_STRING)
         return value->text;
-    if (value != NULL)
+    if (value != nullptr)
         decision_fail(d, 400, "The field \"%s\" must be a string.", name);
     return SLICE_NULL;
 }
@@ -26,9 +27,9 @@ int32_t decision_number(struct decision *d, const struct json *map, const char *
 {
     const struct json *value = decision_field(map, name);
     int64_t number;
-    if (value != NULL && slice_to_number(value->text, -1, INT32_MAX, &number))
+    if (value != nullptr && slice_to_number(value->text, -1, INT32_MAX, &number))
         return (int32_t)number;
-    if (value != NULL)
+    if (value != nullptr)
         decision_fail(d, 400, "\"%s\" must be a whole number from -1 to %d.", name, INT32_MAX);
     return -1;
 }
@@ -36,7 +37,7 @@ int32_t decision_number(struct decision *d, const struct json *map, const char *
 bool decision_flag(struct decision *d, const struct json *map, const char *name)
 {
     const struct json *value = decision_field(map, name);
-    if (value == NULL || value->kind == JSON_FALSE ||
+    if (value == nullptr || value->kind == JSON_FALSE ||
         slice_equal_any_case(value->text, SLICE("false")) ||
         (value->kind == JSON_STRING && value->text.size == 0))
         return false;
@@ -46,7 +47,7 @@ bool decision_flag(struct decision *d, const struct json *map, const char *name)
 
 static bool says_something(const struct json *value)
 {
-    for (const struct json *inner = value->first; inner != NULL; inner = inner->next)
+    for (const struct json *inner = value->first; inner != nullptr; inner = inner->next)
         if (says_something(inner))
             return true;
     return value->kind == JSON_TRUE || value->kind == JSON_NUMBER ||
@@ -56,7 +57,7 @@ static bool says_something(const struct json *value)
 void decision_unsupported(struct decision *d, const char *name, int code)
 {
     const struct json *value = decision_field(d->body, name);
-    if (value != NULL && says_something(value))
+    if (value != nullptr && says_something(value))
         decision_fail(d, code,
                       "This registry does not support \"%s\", and does not drop it in silence.",
                       name);
@@ -101,9 +102,9 @@ struct slice decision_qualify(struct decision *d, struct slice name, struct slic
 
 bool decision_has_subject(struct decision *d, bool deleted)
 {
-    if (schemas_latest(d->img, d->subject, INT32_MAX, deleted) != NULL)
+    if (schemas_latest(d->img, d->subject, INT32_MAX, deleted) != nullptr)
         return true;
-    bool hidden = schemas_versions(d->img, d->subject, NULL) != NULL;
+    bool hidden = schemas_versions(d->img, d->subject, nullptr) != nullptr;
     return decision_fail(d, REGISTRY_NO_SUBJECT, "Subject '" SLICE_FMT "' not found.%s",
                          SLICE_ARG(d->subject), hidden ? " It is soft-deleted." : "");
 }
@@ -126,15 +127,15 @@ const struct schema_version *decision_version(struct decision *d, bool deleted)
 {
     int32_t number = decision_version_number(d);
     if (d->code != 0 || !decision_has_subject(d, deleted))
-        return NULL;
+        return nullptr;
     const struct schema_version *v = number < 0
                                          ? schemas_latest(d->img, d->subject, INT32_MAX, deleted)
                                          : schemas_version(d->img, d->subject, number);
-    if (v != NULL && (deleted || !v->deleted))
+    if (v != nullptr && (deleted || !v->deleted))
         return v;
     decision_fail(d, REGISTRY_NO_VERSION, "Version %d not found.%s", number,
-                  v != NULL ? " It is soft-deleted." : "");
-    return NULL;
+                  v != nullptr ? " It is soft-deleted." : "");
+    return nullptr;
 }
 
 bool guid_read(struct slice text, struct uuid *out)

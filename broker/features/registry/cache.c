@@ -6,8 +6,8 @@
 
 static void references_add(struct schema_imports *all, const struct image_schema *s)
 {
-    const struct schema_reference *r = NULL;
-    while (!all->failed && (r = schemas_references(all->img, s, r)) != NULL)
+    const struct schema_reference *r = nullptr;
+    while (!all->failed && (r = schemas_references(all->img, s, r)) != nullptr)
         schema_imports_add(all, r->name, r->subject, r->version);
 }
 
@@ -17,14 +17,15 @@ void schema_imports_add(struct schema_imports *all, struct slice name, struct sl
     if (all->failed || !imports_want(&all->found, name, subject, version))
         return;
     const struct schema_version *v = schemas_version(all->img, subject, version);
-    const struct image_schema *s = v != NULL ? schemas_find(all->img, v->context, v->id) : NULL;
+    const struct image_schema *s =
+        v != nullptr ? schemas_find(all->img, v->context, v->id) : nullptr;
     if (all->found.wanted_count > SCHEMA_IMPORTS_MAX) {
         buffer_printf(all->why, "It has more than %d references, with the indirect ones.",
                       SCHEMA_IMPORTS_MAX);
-    } else if (s == NULL || s->type != (int8_t)all->found.type) {
+    } else if (s == nullptr || s->type != (int8_t)all->found.type) {
         buffer_printf(all->why, "It refers to version %d of the subject '" SLICE_FMT "', which %s.",
                       version, SLICE_ARG(subject),
-                      s == NULL ? "does not exist" : "has another schemaType");
+                      s == nullptr ? "does not exist" : "has another schemaType");
     } else {
         references_add(all, s);
         vec_push(&all->found.list, ((struct schema_import){name, s->text}));
@@ -36,7 +37,7 @@ void schema_imports_add(struct schema_imports *all, struct slice name, struct sl
 struct schema *schema_imports_parse(struct schema_imports *all, struct slice text, bool is_stored)
 {
     struct schema *schema =
-        all->failed ? NULL : imports_parse(&all->found, text, is_stored, all->why);
+        all->failed ? nullptr : imports_parse(&all->found, text, is_stored, all->why);
     imports_deinit(&all->found);
     return schema;
 }
@@ -67,8 +68,8 @@ static struct cache_key key_of(const struct image_schema *s)
 
 void registry_release(const struct parsed_schema *p)
 {
-    struct cache_entry *e = p != NULL ? CONTAINER_OF(p, struct cache_entry, parsed) : NULL;
-    if (e == NULL || atomic_fetch_sub(&e->refs, 1) > 1)
+    struct cache_entry *e = p != nullptr ? CONTAINER_OF(p, struct cache_entry, parsed) : nullptr;
+    if (e == nullptr || atomic_fetch_sub(&e->refs, 1) > 1)
         return;
     schema_free(e->schema);
     buffer_deinit(&e->why);
@@ -95,14 +96,14 @@ const struct parsed_schema *registry_cached(struct registry *r, const struct ima
     struct cache_key key = key_of(s);
     mutex_lock(&r->cache.lock);
     struct cache_entry *e = map_find(&r->cache.entries, MAP_KEY(key));
-    bool valid = e != NULL && img->lists[TABLE_schema_versions]->version <= e->valid_until;
+    bool valid = e != nullptr && img->lists[TABLE_schema_versions]->version <= e->valid_until;
     if (valid) {
         e->refs++;
         list_remove(&e->link);
         list_push_back(&r->cache.by_use, &e->link);
     }
     mutex_unlock(&r->cache.lock);
-    return valid ? &e->parsed : NULL;
+    return valid ? &e->parsed : nullptr;
 }
 
 static struct cache_entry *entry_new(const struct image *img, const struct image_schema *s)
@@ -115,7 +116,7 @@ static struct cache_entry *entry_new(const struct image *img, const struct image
     e->parsed = (struct parsed_schema){e->schema, buffer_slice(&e->why)};
     e->key = key_of(s);
     e->bytes =
-        sizeof(*e) + e->why.capacity + (e->schema != NULL ? schema_memory_bytes(e->schema) : 0);
+        sizeof(*e) + e->why.capacity + (e->schema != nullptr ? schema_memory_bytes(e->schema) : 0);
     e->valid_until = imports.failed ? img->lists[TABLE_schema_versions]->version : INT64_MAX;
     atomic_init(&e->refs, 2); /* the cache's and the caller's */
     return e;
@@ -125,13 +126,13 @@ const struct parsed_schema *registry_parse(struct registry *r, const struct imag
                                            const struct image_schema *s)
 {
     const struct parsed_schema *cached = registry_cached(r, img, s);
-    if (cached != NULL)
+    if (cached != nullptr)
         return cached;
     struct schema_cache *cache = &r->cache;
     struct cache_entry *e = entry_new(img, s);
     mutex_lock(&cache->lock);
     struct cache_entry *other = map_find(&cache->entries, MAP_KEY(e->key));
-    if (other != NULL)
+    if (other != nullptr)
         evict(cache, other);
     map_put(&cache->entries, MAP_KEY(e->key), e);
     list_push_back(&cache->by_use, &e->link);

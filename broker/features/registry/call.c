@@ -48,7 +48,7 @@ static bool has_joined(struct registry *r)
     if (r->joined)
         return true;
     struct image *img = quorum_image(r->services.quorum);
-    if (img != NULL && wiring_is_complete(r->services.wiring, img))
+    if (img != nullptr && wiring_is_complete(r->services.wiring, img))
         r->joined = true;
     image_unref(img);
     return r->joined;
@@ -171,7 +171,7 @@ static void submit(struct registry_call *c)
     struct buffer command = d->command; /* the call may end before quorum_submit() returns */
     d->command = (struct buffer){0};
     image_unref(d->img);
-    d->img = NULL;
+    d->img = nullptr;
     quorum_submit(c->r->services.quorum, &command, COMMAND_TIMEOUT_MS, submitted, c);
 }
 
@@ -205,13 +205,14 @@ static void route_run(struct registry_call *c, bool may_compare)
         decision_clear(c);
         registry_catch_up(c->r, caught_up, c);
     } else if (d->wants_to_compare) {
-        bool registers = d->operation != NULL; /* producers wait for it; a test only needs READ */
+        bool registers =
+            d->operation != nullptr; /* producers wait for it; a test only needs READ */
         decision_clear(c);
         (registers ? work_queue_run_urgent : work_queue_run)(c->r->comparers, compare, c);
     } else if (d->code == 0 && d->command.size > 0) {
         submit(c);
     } else {
-        if (d->operation != NULL && d->code != 0)
+        if (d->operation != nullptr && d->code != 0)
             audit(c, ERR_INVALID_REQUEST);
         registry_call_end(c);
     }

@@ -26,7 +26,7 @@ static void submitted(void *arg, enum error_code err, struct slice value)
     mutex_unlock(&all->lock);
     if (more)
         submit(r);
-    for (struct list *link; (link = list_pop_front(&ended)) != NULL;) {
+    for (struct list *link; (link = list_pop_front(&ended)) != nullptr;) {
         struct catch_up *one = CONTAINER_OF(link, struct catch_up, link);
         one->done(one->arg, err == ERR_UNKNOWN_TOPIC_ID); /* the command's expected result */
         free(one);

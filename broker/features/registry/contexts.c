@@ -9,18 +9,19 @@ const struct schema_version *decision_namesakes(struct decision *d, struct slice
                                                 const struct schema_version *after)
 {
     if (d->has_context || subject_prefix(name).size > 0)
-        return after == NULL ? schemas_versions(d->img, decision_qualify(d, name, d->prefix), NULL)
-                             : NULL;
-    const struct schema_version *first = NULL;
+        return after == nullptr
+                   ? schemas_versions(d->img, decision_qualify(d, name, d->prefix), nullptr)
+                   : nullptr;
+    const struct schema_version *first = nullptr;
     const struct image_schema *in =
-        after != NULL ? schemas_find(d->img, after->context, after->id) : NULL;
+        after != nullptr ? schemas_find(d->img, after->context, after->id) : nullptr;
     struct buffer subject = {0};
-    while (name.size > 0 && first == NULL && (in = schemas_contexts(d->img, in)) != NULL) {
+    while (name.size > 0 && first == nullptr && (in = schemas_contexts(d->img, in)) != nullptr) {
         buffer_clear(&subject);
         if (!slice_equal(in->context, DEFAULT_CONTEXT))
             buffer_printf(&subject, ":" SLICE_FMT ":", SLICE_ARG(in->context));
         buffer_append_slice(&subject, name);
-        first = schemas_versions(d->img, buffer_slice(&subject), NULL);
+        first = schemas_versions(d->img, buffer_slice(&subject), nullptr);
     }
     buffer_deinit(&subject);
     return first;
@@ -29,8 +30,8 @@ const struct schema_version *decision_namesakes(struct decision *d, struct slice
 void decision_find_subject(struct decision *d)
 {
     const struct schema_version *first =
-        decision_namesakes(d, decision_text(d, d->path, "subject"), NULL);
-    if (first == NULL || slice_equal(first->subject, d->subject))
+        decision_namesakes(d, decision_text(d, d->path, "subject"), nullptr);
+    if (first == nullptr || slice_equal(first->subject, d->subject))
         return;
     d->subject = first->subject;
     d->needs_newest = true; /* the default context may have got it a moment ago */
@@ -39,11 +40,11 @@ void decision_find_subject(struct decision *d)
 const struct schema_version *decision_find_use(struct decision *d, struct slice name,
                                                const struct envelope *named)
 {
-    const struct schema_version *first = NULL, *use = NULL;
-    while (use == NULL && (first = decision_namesakes(d, name, first)) != NULL)
+    const struct schema_version *first = nullptr, *use = nullptr;
+    while (use == nullptr && (first = decision_namesakes(d, name, first)) != nullptr)
         use = registry_find_in(d->img, first->subject, named);
     /* The default context may have given the id to another schema a moment ago. */
-    d->needs_newest |= use != NULL && !named->has_guid &&
+    d->needs_newest |= use != nullptr && !named->has_guid &&
                        !slice_equal(use->subject, decision_qualify(d, name, d->prefix));
     return use;
 }

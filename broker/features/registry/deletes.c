@@ -7,12 +7,12 @@ static void versions_delete(struct decision *d, int32_t version, bool permanent)
     if (d->code != 0 || (!subject_is_stray(d->subject) && !decision_mode_allows(d)))
         return;
     const struct schema_version *by = schemas_dependent(d->img, d->subject, version, permanent);
-    if (by != NULL && decision_may(d, by->subject, ACL_READ))
+    if (by != nullptr && decision_may(d, by->subject, ACL_READ))
         decision_fail(
             d, REGISTRY_REFERENCED,
             "Version %d of the subject '" SLICE_FMT "' refers to it. Delete that first%s.",
             by->version, SLICE_ARG(by->subject), by->deleted ? ", with permanent=true" : "");
-    else if (by != NULL)
+    else if (by != nullptr)
         decision_fail(d, REGISTRY_REFERENCED, "Schema %d refers to it.", by->id);
     d->change = arena_printf(&d->arena, "versions=" SLICE_FMT " permanent=%s",
                              SLICE_ARG(buffer_slice(&d->out)), permanent ? "true" : "false");
@@ -24,7 +24,7 @@ static void versions_delete(struct decision *d, int32_t version, bool permanent)
 void registry_delete_subject(struct decision *d)
 {
     bool permanent = decision_flag(d, d->query, "permanent");
-    bool lives = schemas_latest(d->img, d->subject, INT32_MAX, false) != NULL;
+    bool lives = schemas_latest(d->img, d->subject, INT32_MAX, false) != nullptr;
     if (!decision_has_subject(d, true))
         return;
     if (permanent && lives)
@@ -37,8 +37,8 @@ void registry_delete_subject(struct decision *d)
                       "' is soft-deleted already. permanent=true deletes it for good.",
                       SLICE_ARG(d->subject));
     json_open(&d->out, '[');
-    for (const struct schema_version *v = NULL;
-         (v = schemas_versions(d->img, d->subject, v)) != NULL;)
+    for (const struct schema_version *v = nullptr;
+         (v = schemas_versions(d->img, d->subject, v)) != nullptr;)
         if (v->deleted == permanent)
             json_number(&d->out, v->version);
     json_close(&d->out, ']');
@@ -49,7 +49,7 @@ void registry_delete_subject(struct decision *d)
 void registry_delete_context(struct decision *d)
 {
     struct slice context = subject_context(decision_prefix_of(d, d->path->first->text));
-    for (const struct image_schema *s = NULL; (s = schemas_contexts(d->img, s)) != NULL;)
+    for (const struct image_schema *s = nullptr; (s = schemas_contexts(d->img, s)) != nullptr;)
         if (slice_equal(s->context, context))
             decision_fail(d, REGISTRY_CONTEXT_NOT_EMPTY,
                           "The context '" SLICE_FMT
@@ -64,7 +64,7 @@ void registry_delete_version(struct decision *d)
     bool permanent = decision_flag(d, d->query, "permanent");
     const struct schema_version *v =
         decision_version(d, permanent || decision_version_number(d) > 0);
-    if (v == NULL)
+    if (v == nullptr)
         return;
     if (permanent && !v->deleted)
         decision_fail(d, REGISTRY_VERSION_NOT_DELETED,

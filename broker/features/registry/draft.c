@@ -22,7 +22,7 @@ static void reference_read(struct decision *d, const struct json *given, bool im
     r->subject = decision_qualify(d, r->given_subject, subject_prefix(d->subject));
     r->version = decision_number(d, given, "version");
     if (r->name.size == 0 || r->name.size > NAME_SIZE_MAX || subject_plain(r->subject).size == 0 ||
-        decision_field(given, "version") == NULL)
+        decision_field(given, "version") == nullptr)
         decision_fail(d, REGISTRY_BAD_SCHEMA,
                       "Invalid schema: each reference needs a \"name\" of up to %d bytes, a "
                       "\"subject\" and a \"version\".",
@@ -32,9 +32,9 @@ static void reference_read(struct decision *d, const struct json *given, bool im
     const struct schema_version *v = r->version < 0
                                          ? schemas_latest(d->img, r->subject, INT32_MAX, false)
                                          : schemas_version(d->img, r->subject, r->version);
-    d->needs_newest |= v == NULL || r->version < 0;
-    r->id = v != NULL ? v->id : -1;
-    if (v != NULL)
+    d->needs_newest |= v == nullptr || r->version < 0;
+    r->id = v != nullptr ? v->id : -1;
+    if (v != nullptr)
         r->version = v->version;
     else if (!imports || r->version < 1)
         decision_fail(d, REGISTRY_BAD_SCHEMA,
@@ -47,14 +47,14 @@ static void reference_read(struct decision *d, const struct json *given, bool im
 static void references_read(struct decision *d, bool imports, struct put_schema *c)
 {
     const struct json *list = decision_field(d->body, "references");
-    if (list != NULL && (list->kind != JSON_LIST || json_count(list) > SCHEMA_IMPORTS_MAX))
+    if (list != nullptr && (list->kind != JSON_LIST || json_count(list) > SCHEMA_IMPORTS_MAX))
         decision_fail(d, REGISTRY_BAD_SCHEMA,
                       "Invalid schema: \"references\" must be a list of up to %d.",
                       SCHEMA_IMPORTS_MAX);
-    if (list == NULL || d->code != 0)
+    if (list == nullptr || d->code != 0)
         return;
     c->references = arena_need(&d->arena, json_count(list) * sizeof(*c->references));
-    for (const struct json *one = list->first; one != NULL && d->code == 0; one = one->next)
+    for (const struct json *one = list->first; one != nullptr && d->code == 0; one = one->next)
         reference_read(d, one, imports, &c->references[c->references_count++]);
 }
 
@@ -77,8 +77,8 @@ static struct uuid hash_of(struct buffer *b, const EVP_MD *method)
 {
     uint8_t hash[EVP_MAX_MD_SIZE];
     struct uuid key;
-    CHECK(EVP_Digest(b->data, b->size, hash, NULL, method, NULL) == 1 ||
-          EVP_Digest(b->data, b->size, hash, NULL, EVP_sha256(), NULL) == 1);
+    CHECK(EVP_Digest(b->data, b->size, hash, nullptr, method, nullptr) == 1 ||
+          EVP_Digest(b->data, b->size, hash, nullptr, EVP_sha256(), nullptr) == 1);
     memcpy(key.bytes, hash, sizeof(key.bytes));
     buffer_deinit(b);
     return key;
@@ -100,7 +100,7 @@ static struct uuid key_of(const struct put_schema *c)
 
 static void strings_append(struct buffer *b, const struct json *value)
 {
-    for (const struct json *inner = value->first; inner != NULL; inner = inner->next) {
+    for (const struct json *inner = value->first; inner != nullptr; inner = inner->next) {
         buffer_append_slice(b, inner->key);
         strings_append(b, inner);
     }
@@ -121,7 +121,7 @@ void draft_set_guid(struct draft *draft)
     }
     arena_init(&arena, 0);
     const struct json *metadata = json_read(&arena, c->schema.metadata);
-    for (const struct json *part = metadata != NULL ? metadata->first : NULL; part != NULL;
+    for (const struct json *part = metadata != nullptr ? metadata->first : nullptr; part != nullptr;
          part = part->next)
         strings_append(&b, part);
     arena_deinit(&arena);
@@ -134,7 +134,7 @@ static struct put_schema in_form(struct decision *d, const struct draft *draft,
     struct put_schema c = draft->put;
     struct buffer text = {0};
     size_t size = (size_t)c.references_count * sizeof(*c.references);
-    if (draft->parsed == NULL)
+    if (draft->parsed == nullptr)
         return c;
     schema_print(draft->parsed, form, &text);
     c.schema.text = arena_copy(&d->arena, buffer_slice(&text));
@@ -166,7 +166,7 @@ static struct schema *parse(struct decision *d, struct draft *draft, bool is_sto
     FOR_EACH (r, c->references, c->references_count)
         schema_imports_add(&all, r->name, r->subject, r->version);
     struct schema *parsed = schema_imports_parse(&all, c->schema.text, is_stored);
-    if (parsed == NULL)
+    if (parsed == nullptr)
         draft->flaw = arena_copy(&d->arena, buffer_slice(&why));
     buffer_deinit(&why);
     return parsed;
@@ -175,7 +175,7 @@ static struct schema *parse(struct decision *d, struct draft *draft, bool is_sto
 bool draft_is_valid(struct decision *d, const struct draft *draft)
 {
     return slice_is_null(draft->flaw) ||
-           (draft->parsed != NULL && draft->put.subject.settings.validate == VALIDATE_NO) ||
+           (draft->parsed != nullptr && draft->put.subject.settings.validate == VALIDATE_NO) ||
            decision_fail(d, REGISTRY_BAD_SCHEMA, "Invalid schema of schemaType %s: " SLICE_FMT,
                          schema_type_name((enum schema_type)draft->put.schema.type),
                          SLICE_ARG(draft->flaw));
@@ -188,7 +188,7 @@ bool draft_read(struct decision *d, bool imports, struct draft *out)
     struct slice type_name = decision_text(d, d->body, "schemaType");
     const struct json *text = decision_field(d->body, "schema");
     enum schema_type type = SCHEMA_AVRO;
-    if (text == NULL || text->kind != JSON_STRING || text->text.size == 0)
+    if (text == nullptr || text->kind != JSON_STRING || text->text.size == 0)
         return decision_fail(d, REGISTRY_BAD_SCHEMA,
                              "Invalid schema: the field \"schema\" must be a string with the "
                              "schema's text. jq -Rs '{schema: .}' FILE makes such a body.");
@@ -202,8 +202,8 @@ bool draft_read(struct decision *d, bool imports, struct draft *out)
         .type = (int8_t)type, .text = text->text, .metadata = schema_metadata_read(d)};
     c->schema.id = decision_number(d, d->body, "id");
     /* In an answer of /schemas/ids that is sent on, the version is that of another subject. */
-    bool is_copy = c->schema.id < 0 && decision_field(d->body, "guid") != NULL;
-    if (!is_copy && decision_field(d->body, "version") != NULL)
+    bool is_copy = c->schema.id < 0 && decision_field(d->body, "guid") != nullptr;
+    if (!is_copy && decision_field(d->body, "version") != nullptr)
         c->version = decision_number(d, d->body, "version");
     out->normalize =
         decision_flag(d, d->query, "normalize") || c->subject.settings.normalize == NORMALIZE_YES;

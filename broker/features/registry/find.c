@@ -36,10 +36,10 @@ static void find_by_key(struct finder *f, enum schema_key_kind kind)
 {
     const struct decision *d = f->d;
     struct uuid key = f->draft->put.schema.keys[kind];
-    const struct image_schema *s = NULL;
-    while ((s = schemas_with_key(d->img, kind, key, subject_context(d->subject), s)) != NULL) {
-        for (const struct schema_version *v = NULL;
-             (v = schemas_uses(d->img, s, d->subject, v)) != NULL;) {
+    const struct image_schema *s = nullptr;
+    while ((s = schemas_with_key(d->img, kind, key, subject_context(d->subject), s)) != nullptr) {
+        for (const struct schema_version *v = nullptr;
+             (v = schemas_uses(d->img, s, d->subject, v)) != nullptr;) {
             enum fit fit = fit_of(f, s, v);
             if (fit > f->fit ||
                 (fit == f->fit && fit != FIT_NONE && v->version > f->best->version)) {
@@ -56,7 +56,8 @@ static bool has_same_references(const struct image *img, const struct image_sche
                                 const struct put_schema *c)
 {
     int32_t count = 0;
-    for (const struct schema_reference *r = NULL; (r = schemas_references(img, s, r)) != NULL;) {
+    for (const struct schema_reference *r = nullptr;
+         (r = schemas_references(img, s, r)) != nullptr;) {
         bool has = false;
         FOR_EACH (own, c->references, c->references_count)
             has = has || (own->version == r->version && slice_equal(own->name, r->name) &&
@@ -84,7 +85,7 @@ static bool is_worth_parsing(const struct finder *f, const struct image_schema *
     const struct put_schema *c = &f->draft->put;
     if (s->type != SCHEMA_AVRO)
         return false;
-    if (c->references_count == 0 && schemas_references(f->d->img, s, NULL) != NULL)
+    if (c->references_count == 0 && schemas_references(f->d->img, s, nullptr) != nullptr)
         return true;
     return quotes_count(s->text) == quotes && has_same_references(f->d->img, s, c);
 }
@@ -93,7 +94,7 @@ static bool has_meaning(struct decision *d, const struct image_schema *s, struct
 {
     const struct parsed_schema *old = registry_parse(d->r, d->img, s);
     struct buffer text = {0};
-    if (old->schema != NULL) {
+    if (old->schema != nullptr) {
         schema_print(old->schema, SCHEMA_MEANING, &text);
         d->searched_bytes += schema_memory_bytes(old->schema);
     }
@@ -110,7 +111,7 @@ static void find_by_meaning(struct finder *f)
     size_t quotes = quotes_count(f->draft->put.schema.text);
     schema_print(f->draft->parsed, SCHEMA_MEANING, &meaning);
     for (const struct schema_version *v = schemas_latest(d->img, d->subject, INT32_MAX, true);
-         v != NULL && f->fit < FIT_EXACT && d->searched_bytes <= SCHEMA_REQUEST_MEMORY_MAX;
+         v != nullptr && f->fit < FIT_EXACT && d->searched_bytes <= SCHEMA_REQUEST_MEMORY_MAX;
          v = schemas_latest(d->img, d->subject, v->version - 1, true)) {
         const struct image_schema *s = schemas_find(d->img, v->context, v->id);
         enum fit fit = fit_of(f, s, v);
@@ -127,11 +128,11 @@ const struct schema_version *draft_find(struct decision *d, const struct draft *
                                         struct draft_search search)
 {
     struct finder f = {d, draft, search, .fit = FIT_NONE};
-    bool is_avro = draft->parsed != NULL && draft->put.schema.type == SCHEMA_AVRO;
+    bool is_avro = draft->parsed != nullptr && draft->put.schema.type == SCHEMA_AVRO;
     find_by_key(&f, SCHEMA_KEY_PRINTED);
-    if (f.best == NULL && (search.is_generous || draft->normalize))
+    if (f.best == nullptr && (search.is_generous || draft->normalize))
         find_by_key(&f, SCHEMA_KEY_NORMALIZED);
-    if (f.best == NULL && is_avro)
+    if (f.best == nullptr && is_avro)
         find_by_meaning(&f);
     return f.best;
 }

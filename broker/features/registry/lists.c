@@ -54,23 +54,23 @@ static const struct schema_subject *subject_next(const struct listing *l,
 {
     const struct decision *d = l->d;
     struct slice wanted = subject_plain(l->prefix), range = l->all_contexts ? SLICE("") : l->prefix;
-    while (d->code == 0 && l->left > 0 && (s = schemas_subjects(d->img, range, s)) != NULL) {
+    while (d->code == 0 && l->left > 0 && (s = schemas_subjects(d->img, range, s)) != nullptr) {
         struct slice plain = subject_plain(s->name);
         if ((l->all_contexts || slice_equal(subject_prefix(s->name), subject_prefix(l->prefix))) &&
             begins_with(plain, wanted) && decision_may(d, s->name, ACL_READ))
             return s;
     }
-    return NULL;
+    return nullptr;
 }
 
 void registry_list_subjects(struct decision *d)
 {
     struct listing l = listing_begin(d);
     prefix_read(&l, true);
-    for (const struct schema_subject *s = NULL; (s = subject_next(&l, s)) != NULL;) {
+    for (const struct schema_subject *s = nullptr; (s = subject_next(&l, s)) != nullptr;) {
         const struct schema_version *v = schemas_latest(d->img, s->name, INT32_MAX, false)
-                                             ?: schemas_versions(d->img, s->name, NULL);
-        if (v != NULL && shows(&l, v) && takes(&l))
+                                             ?: schemas_versions(d->img, s->name, nullptr);
+        if (v != nullptr && shows(&l, v) && takes(&l))
             json_text(&d->out, s->name);
     }
     json_close(&d->out, ']');
@@ -80,9 +80,9 @@ void registry_list_subjects(struct decision *d)
 static bool asks_for_none(struct decision *d)
 {
     bool needs_association = false;
-    for (const struct json *at = d->query->first; at != NULL; at = at->next)
+    for (const struct json *at = d->query->first; at != nullptr; at = at->next)
         needs_association |= names_have(SLICE("resourceType,associationType,lifecycle"), at->key);
-    for (const struct json *at = d->query->first; at != NULL; at = at->next)
+    for (const struct json *at = d->query->first; at != nullptr; at = at->next)
         if (slice_equals_text(at->key, "lifecycle") &&
             slice_equal_any_case(at->text, SLICE("NONE")))
             needs_association = false;
@@ -95,11 +95,11 @@ void registry_list_schemas(struct decision *d)
     bool latest = decision_flag(d, d->query, "latestOnly");
     prefix_read(&l, false);
     l.left = asks_for_none(d) ? 0 : l.left;
-    for (const struct schema_subject *s = NULL; (s = subject_next(&l, s)) != NULL;) {
+    for (const struct schema_subject *s = nullptr; (s = subject_next(&l, s)) != nullptr;) {
         const struct schema_version *v = latest
                                              ? schemas_latest(d->img, s->name, INT32_MAX, l.deleted)
-                                             : schemas_versions(d->img, s->name, NULL);
-        for (; v != NULL; v = schemas_versions(d->img, s->name, v))
+                                             : schemas_versions(d->img, s->name, nullptr);
+        for (; v != nullptr; v = schemas_versions(d->img, s->name, v))
             if (shows(&l, v) && takes(&l))
                 decision_put_version(d, v);
     }
@@ -112,8 +112,8 @@ void registry_list_versions(struct decision *d)
     bool negates = decision_flag(d, d->query, "deletedAsNegative");
     if (!decision_has_subject(d, l.deleted))
         return;
-    for (const struct schema_version *v = NULL;
-         (v = schemas_versions(d->img, d->subject, v)) != NULL;)
+    for (const struct schema_version *v = nullptr;
+         (v = schemas_versions(d->img, d->subject, v)) != nullptr;)
         if ((negates || shows(&l, v)) && takes(&l))
             json_number(&d->out, negates && v->deleted ? -v->version : v->version);
     json_close(&d->out, ']');
@@ -122,10 +122,10 @@ void registry_list_versions(struct decision *d)
 static const struct schema_version *use_next(const struct listing *l, const struct image_schema *s,
                                              const struct schema_version *v)
 {
-    while (s != NULL && (v = schemas_uses(l->d->img, s, SLICE_NULL, v)) != NULL)
+    while (s != nullptr && (v = schemas_uses(l->d->img, s, SLICE_NULL, v)) != nullptr)
         if (shows(l, v) && decision_may(l->d, v->subject, ACL_READ))
             return v;
-    return NULL;
+    return nullptr;
 }
 
 void registry_list_schema_subjects(struct decision *d)
@@ -133,7 +133,8 @@ void registry_list_schema_subjects(struct decision *d)
     struct listing l = listing_begin(d);
     const struct image_schema *s = decision_schema(d);
     struct slice last = SLICE("");
-    for (const struct schema_version *v = NULL; (v = use_next(&l, s, v)) != NULL; last = v->subject)
+    for (const struct schema_version *v = nullptr; (v = use_next(&l, s, v)) != nullptr;
+         last = v->subject)
         if (!slice_equal(v->subject, last) && takes(&l))
             json_text(&d->out, v->subject);
     json_close(&d->out, ']');
@@ -143,7 +144,7 @@ void registry_list_schema_versions(struct decision *d)
 {
     struct listing l = listing_begin(d);
     const struct image_schema *s = decision_schema(d);
-    for (const struct schema_version *v = NULL; (v = use_next(&l, s, v)) != NULL;) {
+    for (const struct schema_version *v = nullptr; (v = use_next(&l, s, v)) != nullptr;) {
         if (!takes(&l))
             continue;
         json_open(&d->out, '{');
@@ -159,9 +160,9 @@ void registry_list_ids(struct decision *d)
     struct listing l = listing_begin(d);
     const struct image_schema *s = decision_schema(d);
     struct slice context = decision_context(d);
-    if (s != NULL) /* from the first one, also if the query names a subject */
-        s = schemas_with_key(d->img, SCHEMA_KEY_GUID, s->keys[SCHEMA_KEY_GUID], context, NULL);
-    for (; s != NULL;
+    if (s != nullptr) /* from the first one, also if the query names a subject */
+        s = schemas_with_key(d->img, SCHEMA_KEY_GUID, s->keys[SCHEMA_KEY_GUID], context, nullptr);
+    for (; s != nullptr;
          s = schemas_with_key(d->img, SCHEMA_KEY_GUID, s->keys[SCHEMA_KEY_GUID], context, s)) {
         if (!registry_may_read(d->r, d->img, d->permits, s) || !takes(&l))
             continue;
@@ -179,9 +180,9 @@ void registry_list_referrers(struct decision *d)
     decision_find_subject(d);
     const struct schema_version *v =
         decision_version(d, l.deleted || decision_version_number(d) > 0);
-    const struct schema_reference *r = NULL;
-    while (v != NULL && (r = schemas_referrers(d->img, v, r)) != NULL)
-        if (use_next(&l, schemas_find(d->img, r->context, r->id), NULL) != NULL && takes(&l))
+    const struct schema_reference *r = nullptr;
+    while (v != nullptr && (r = schemas_referrers(d->img, v, r)) != nullptr)
+        if (use_next(&l, schemas_find(d->img, r->context, r->id), nullptr) != nullptr && takes(&l))
             json_number(&d->out, r->id);
     json_close(&d->out, ']');
 }
@@ -191,7 +192,7 @@ void registry_list_contexts(struct decision *d)
     struct listing l = listing_begin(d);
     const struct image_schema *s = &(struct image_schema){.context = DEFAULT_CONTEXT};
     struct slice wanted = decision_text(d, d->query, "contextPrefix");
-    for (; s != NULL; s = schemas_contexts(d->img, s))
+    for (; s != nullptr; s = schemas_contexts(d->img, s))
         if (begins_with(s->context, wanted) && takes(&l))
             json_text(&d->out, s->context);
     json_close(&d->out, ']');

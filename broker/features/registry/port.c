@@ -66,7 +66,7 @@ static bool login_check(struct port_call *p)
             d, REGISTRY_DENIED,
             "This cluster requires client certificates. The registry needs one, too. Use https in "
             "schema.registry.listener, with ssl.client.auth and the listener's truststore.");
-    if ((v.doors->has_sasl || config_text(d->r->services.config, CONFIG_AUTHORIZER) != NULL) &&
+    if ((v.doors->has_sasl || config_text(d->r->services.config, CONFIG_AUTHORIZER) != nullptr) &&
         rights_are_old(d->r->services.self))
         return decision_fail(d, REGISTRY_UNAVAILABLE, RIGHTS_OLD);
     visitor_check(&v, (const char *)p->authorization.data);
@@ -111,8 +111,8 @@ static bool type_is_known(const char *header)
 static bool host_is_safe(const struct registry_port *port, const struct answer *a)
 {
     const char *host = answer_asked(a, "Host");
-    return answer_tls(a) != NULL || port->doors.has_sasl || host == NULL ||
-           strchr(host, '.') == NULL || guard_host_is_ours(host, (const char *)port->hosts.data);
+    return answer_tls(a) != nullptr || port->doors.has_sasl || host == nullptr ||
+           strchr(host, '.') == nullptr || guard_host_is_ours(host, (const char *)port->hosts.data);
 }
 
 static bool admit(struct registry *r, struct port_call *p)
@@ -144,7 +144,7 @@ static bool admit(struct registry *r, struct port_call *p)
     /* libevent would take the first part of "//subjects" for a host. */
     p->call.request.target = target[0] == '/' ? arena_text(&p->arena, target)
                                               : arena_printf(&p->arena, "%s?%s", answer_path(a),
-                                                             query != NULL ? query : "");
+                                                             query != nullptr ? query : "");
     return true;
 }
 
@@ -179,7 +179,7 @@ int registry_port_start(struct registry *r)
     port->calls_max = connections - 1;
     http_set_connections_max(port->http, connections);
     http_start(port->http, BODY_BYTES_MAX, serve, r);
-    bool v6 = strchr(a->host, ':') != NULL;
+    bool v6 = strchr(a->host, ':') != nullptr;
     LOG_INFO("serving the schema registry", "url=%s://%s%s%s:%d connections_max=%d", a->name,
              v6 ? "[" : "", a->host[0] != '\0' ? a->host : "localhost", v6 ? "]" : "", a->port,
              connections);
@@ -188,13 +188,13 @@ int registry_port_start(struct registry *r)
 
 void registry_port_stop(struct registry_port *p)
 {
-    if (p != NULL)
+    if (p != nullptr)
         http_stop(p->http);
 }
 
 void registry_port_free(struct registry_port *p)
 {
-    if (p == NULL)
+    if (p == nullptr)
         return;
     http_free(p->http);
     doors_deinit(&p->doors);

@@ -22,7 +22,7 @@ static bool sorted_put(struct buffer *out, const struct json *value, const char 
     if (!map)
         qsort(items, json_count(value), sizeof(*items), by_text);
     json_open(out, *shape);
-    for (const struct json **item = items; fits && *item != NULL; item++) {
+    for (const struct json **item = items; fits && *item != nullptr; item++) {
         if (map)
             json_key_slice(out, (*item)->key);
         fits = sorted_put(out, *item, shape + 1);
@@ -40,7 +40,7 @@ static bool parts_put(struct buffer *out, const struct json *given)
     json_open(out, '{');
     for (size_t i = 0; i < ARRAY_COUNT(PARTS); i++) {
         const struct json *part = decision_field(given, PARTS[i][0]);
-        if (part == NULL || (part->kind >= JSON_LIST && part->first == NULL))
+        if (part == nullptr || (part->kind >= JSON_LIST && part->first == nullptr))
             continue;
         json_key(out, PARTS[i][0]);
         fits &= sorted_put(out, part, PARTS[i][1]);
@@ -66,7 +66,7 @@ struct slice schema_metadata_read(struct decision *d)
 {
     const struct json *given = decision_field(d->body, "metadata");
     struct buffer b = {0};
-    if (given == NULL)
+    if (given == nullptr)
         return SLICE_NULL;
     if (!parts_put(&b, given))
         decision_fail(d, REGISTRY_BAD_SCHEMA,
@@ -79,11 +79,11 @@ struct slice schema_metadata_read(struct decision *d)
 
 bool schema_metadata_is_stamped(struct slice metadata)
 {
-    if (metadata.size == 0 || memmem(metadata.data, metadata.size, STAMP, strlen(STAMP)) == NULL)
+    if (metadata.size == 0 || memmem(metadata.data, metadata.size, STAMP, strlen(STAMP)) == nullptr)
         return false;
     struct arena arena = {0};
     const struct json *properties = decision_field(json_read(&arena, metadata), "properties");
-    bool is_stamped = decision_field(properties, STAMP) != NULL;
+    bool is_stamped = decision_field(properties, STAMP) != nullptr;
     arena_deinit(&arena);
     return is_stamped;
 }
@@ -93,7 +93,7 @@ static struct json *member_of(struct arena *arena, struct json *map, const char 
                               enum json_kind kind)
 {
     struct json *member = (struct json *)json_get(map, key);
-    if (member != NULL)
+    if (member != nullptr)
         return member;
     member = arena_need(arena, sizeof(*member));
     *member = (struct json){.kind = kind, .key = slice_from_text(key), .next = map->first};

@@ -22,7 +22,7 @@ static void text_put(struct decision *d, const struct image_schema *s,
 {
     struct slice format = decision_text(d, d->query, "format");
     if (s->type == SCHEMA_AVRO && slice_equal_any_case(format, SLICE("resolved")) &&
-        schemas_references(d->img, s, NULL) != NULL)
+        schemas_references(d->img, s, nullptr) != nullptr)
         decision_fail(d, 400,
                       "This registry does not support format=resolved. Fetch the references.");
     if (s->type != SCHEMA_PROTOBUF || !slice_equal_any_case(format, SLICE("serialized"))) {
@@ -31,7 +31,7 @@ static void text_put(struct decision *d, const struct image_schema *s,
     }
     struct buffer text = {0};
     const struct parsed_schema *p = registry_parse(d->r, d->img, s);
-    if (p->schema != NULL)
+    if (p->schema != nullptr)
         schema_print(p->schema, SCHEMA_SERIALIZED, &text);
     else
         decision_fail(d, REGISTRY_BAD_SCHEMA, "Schema %d cannot be serialized: " SLICE_FMT, s->id,
@@ -57,7 +57,7 @@ static void time_put(struct buffer *b, const struct schema_version *v)
 
 static bool has_text(const struct image_schema *s, const char *text)
 {
-    return memmem(s->text.data, s->text.size, text, strlen(text)) != NULL;
+    return memmem(s->text.data, s->text.size, text, strlen(text)) != nullptr;
 }
 
 bool registry_may_have_tags(const struct image_schema *s)
@@ -70,17 +70,17 @@ bool registry_may_have_tags(const struct image_schema *s)
 static void fields_put(struct decision *d, const struct image_schema *s)
 {
     struct buffer *b = &d->out;
-    const struct schema_reference *r = schemas_references(d->img, s, NULL);
+    const struct schema_reference *r = schemas_references(d->img, s, nullptr);
     bool qualifies = slice_equals_text(decision_text(d, d->query, "referenceFormat"), "qualified");
     if (decision_text(d, d->query, "findTags").size > 0 && registry_may_have_tags(s))
         decision_fail(d, 422,
                       "This registry does not support \"findTags\". Read the schema's text.");
     guid_put(b, s->keys[SCHEMA_KEY_GUID]);
     json_key_text(b, "schemaType", slice_from_text(schema_type_name((enum schema_type)s->type)));
-    if (r != NULL) {
+    if (r != nullptr) {
         json_key(b, "references");
         json_open(b, '[');
-        for (; r != NULL; r = schemas_references(d->img, s, r)) {
+        for (; r != nullptr; r = schemas_references(d->img, s, r)) {
             json_open(b, '{');
             json_key_text(b, "name", r->name);
             json_key_text(b, "subject",
@@ -117,7 +117,7 @@ void decision_put_version(struct decision *d, const struct schema_version *v)
 void decision_put_registered(struct decision *d, int64_t id)
 {
     const struct schema_version *v = schemas_version(d->img, d->subject, d->new_version);
-    if (v == NULL || v->id != id) { /* it is gone already */
+    if (v == nullptr || v->id != id) { /* it is gone already */
         buffer_printf(&d->out, "{\"id\":%lld,\"version\":%d}", (long long)id, d->new_version);
         return;
     }
@@ -125,7 +125,7 @@ void decision_put_registered(struct decision *d, int64_t id)
     if (d->code == 0)
         return;
     d->code = 0; /* no format may fail a change that is made */
-    d->query = NULL;
+    d->query = nullptr;
     buffer_clear(&d->out);
     decision_put_version(d, v);
 }
@@ -134,8 +134,8 @@ void decision_put_registered(struct decision *d, int64_t id)
 static const struct image_schema *by_guid(struct decision *d, struct uuid guid,
                                           struct slice context)
 {
-    const struct image_schema *s = NULL, *found = NULL;
-    while ((s = schemas_with_key(d->img, SCHEMA_KEY_GUID, guid, context, s)) != NULL) {
+    const struct image_schema *s = nullptr, *found = nullptr;
+    while ((s = schemas_with_key(d->img, SCHEMA_KEY_GUID, guid, context, s)) != nullptr) {
         found = s;
         if (registry_may_read(d->r, d->img, d->permits, s))
             break;
@@ -148,33 +148,33 @@ static const struct image_schema *schema_find(struct decision *d, const struct s
 {
     struct slice subject = decision_text(d, d->query, "subject"), name = d->path->first->text;
     struct slice context = subject_context(decision_qualify(d, subject, d->prefix));
-    struct envelope named = {.has_guid = json_get(d->path, "guid") != NULL};
-    const struct image_schema *s = NULL;
+    struct envelope named = {.has_guid = json_get(d->path, "guid") != nullptr};
+    const struct image_schema *s = nullptr;
     int64_t id = 0;
-    *use = NULL;
+    *use = nullptr;
     if (named.has_guid ? guid_read(name, &named.guid) : slice_to_number(name, 0, INT32_MAX, &id)) {
         named.id = (int32_t)id;
         *use = decision_find_use(d, subject, &named);
-        s = *use != NULL     ? schemas_find(d->img, (*use)->context, (*use)->id)
+        s = *use != nullptr  ? schemas_find(d->img, (*use)->context, (*use)->id)
             : named.has_guid ? by_guid(d, named.guid, decision_context(d))
                              : schemas_find(d->img, context, named.id);
     }
-    if (s == NULL)
+    if (s == nullptr)
         decision_fail(d, REGISTRY_NO_SCHEMA, "Schema " SLICE_FMT " not found.", SLICE_ARG(name));
-    return d->code == 0 && decision_needs_schema(d, s) ? s : NULL;
+    return d->code == 0 && decision_needs_schema(d, s) ? s : nullptr;
 }
 
 const struct image_schema *decision_schema(struct decision *d)
 {
-    return schema_find(d, &(const struct schema_version *){NULL});
+    return schema_find(d, &(const struct schema_version *){nullptr});
 }
 
 /* The caller may read the schema, so there is one. It is soft-deleted only if all are. */
 static const struct schema_version *readable_use(struct decision *d, const struct image_schema *s)
 {
-    const struct schema_version *found = NULL, *v = NULL;
-    while ((found == NULL || found->deleted) &&
-           (v = schemas_uses(d->img, s, SLICE_NULL, v)) != NULL)
+    const struct schema_version *found = nullptr, *v = nullptr;
+    while ((found == nullptr || found->deleted) &&
+           (v = schemas_uses(d->img, s, SLICE_NULL, v)) != nullptr)
         if (decision_may(d, v->subject, ACL_READ))
             found = v;
     return found;
@@ -185,9 +185,9 @@ void registry_get_schema(struct decision *d)
 {
     const struct schema_version *v;
     const struct image_schema *s = schema_find(d, &v);
-    if (s == NULL)
+    if (s == nullptr)
         return;
-    if (v == NULL || !decision_may(d, v->subject, ACL_READ))
+    if (v == nullptr || !decision_may(d, v->subject, ACL_READ))
         v = readable_use(d, s);
     json_open(&d->out, '{');
     json_key_text(&d->out, "subject", v->subject);
@@ -205,7 +205,7 @@ void registry_get_schema(struct decision *d)
 void registry_get_schema_text(struct decision *d)
 {
     const struct image_schema *s = decision_schema(d);
-    if (s != NULL)
+    if (s != nullptr)
         text_put(d, s, buffer_append_slice);
 }
 
@@ -213,7 +213,7 @@ void registry_get_version(struct decision *d)
 {
     decision_find_subject(d);
     const struct schema_version *v = decision_version(d, decision_flag(d, d->query, "deleted"));
-    if (v != NULL)
+    if (v != nullptr)
         decision_put_version(d, v);
 }
 
@@ -221,13 +221,13 @@ void registry_get_version_text(struct decision *d)
 {
     decision_find_subject(d);
     const struct schema_version *v = decision_version(d, decision_flag(d, d->query, "deleted"));
-    if (v != NULL)
+    if (v != nullptr)
         text_put(d, schemas_find(d->img, v->context, v->id), buffer_append_slice);
 }
 
 static const struct json *named(const struct json *from, struct slice name)
 {
-    while (from != NULL && !slice_equal(from->key, name))
+    while (from != nullptr && !slice_equal(from->key, name))
         from = from->next;
     return from;
 }
@@ -239,12 +239,12 @@ static bool has_properties(const struct image_schema *s, const struct json *quer
     arena_init(&arena, 0);
     const struct json *all = decision_field(json_read(&arena, s->metadata), "properties");
     const struct json *key = query->first, *value = query->first;
-    bool has = all != NULL;
-    for (; has && (key = named(key, SLICE("key"))) != NULL; key = key->next) {
+    bool has = all != nullptr;
+    for (; has && (key = named(key, SLICE("key"))) != nullptr; key = key->next) {
         const struct json *own = named(all->first, key->text);
         value = named(value, SLICE("value"));
-        has = own != NULL && value != NULL && slice_equal(own->text, value->text);
-        value = has ? value->next : NULL;
+        has = own != nullptr && value != nullptr && slice_equal(own->text, value->text);
+        value = has ? value->next : nullptr;
     }
     arena_deinit(&arena);
     return has;
@@ -255,9 +255,9 @@ void registry_get_by_metadata(struct decision *d)
     bool deleted = decision_flag(d, d->query, "deleted");
     decision_find_subject(d);
     const struct schema_version *v = schemas_latest(d->img, d->subject, INT32_MAX, deleted);
-    while (v != NULL && !has_properties(schemas_find(d->img, v->context, v->id), d->query))
+    while (v != nullptr && !has_properties(schemas_find(d->img, v->context, v->id), d->query))
         v = schemas_latest(d->img, d->subject, v->version - 1, deleted);
-    if (v != NULL)
+    if (v != nullptr)
         decision_put_version(d, v);
     else if (decision_has_subject(d, deleted))
         decision_fail(d, REGISTRY_NO_SCHEMA, "Schema not found. No version has these properties.");

@@ -13,31 +13,32 @@
 
 bool registry_is_on(const struct registry *r)
 {
-    return r != NULL && r->port != NULL;
+    return r != nullptr && r->port != nullptr;
 }
 
 const struct image_schema *registry_find(const struct image *img, const struct envelope *named)
 {
-    return named->has_guid ? schemas_with_key(img, SCHEMA_KEY_GUID, named->guid, SLICE_NULL, NULL)
-                           : schemas_find(img, DEFAULT_CONTEXT, named->id);
+    return named->has_guid
+               ? schemas_with_key(img, SCHEMA_KEY_GUID, named->guid, SLICE_NULL, nullptr)
+               : schemas_find(img, DEFAULT_CONTEXT, named->id);
 }
 
 const struct schema_version *registry_find_in(const struct image *img, struct slice subject,
                                               const struct envelope *named)
 {
-    const struct schema_version *deleted = NULL;
+    const struct schema_version *deleted = nullptr;
     const struct image_schema *s = named->has_guid
                                        ? registry_find(img, named)
                                        : schemas_find(img, subject_context(subject), named->id);
-    while (s != NULL) {
-        for (const struct schema_version *v = NULL;
-             (v = schemas_uses(img, s, subject, v)) != NULL;) {
+    while (s != nullptr) {
+        for (const struct schema_version *v = nullptr;
+             (v = schemas_uses(img, s, subject, v)) != nullptr;) {
             if (!v->deleted)
                 return v;
             deleted = v;
         }
         s = named->has_guid ? schemas_with_key(img, SCHEMA_KEY_GUID, named->guid, SLICE_NULL, s)
-                            : NULL;
+                            : nullptr;
     }
     return deleted;
 }
@@ -54,7 +55,7 @@ struct registry *registry_new(const struct services *services)
     r->services = *services;
     r->access_settings.super_users = config_text(config, CONFIG_SUPER_USERS);
     r->access_settings.open = config_number(config, CONFIG_OPEN_WITHOUT_ACL) != 0;
-    r->access = config_text(config, CONFIG_AUTHORIZER) != NULL ? &r->access_settings : NULL;
+    r->access = config_text(config, CONFIG_AUTHORIZER) != nullptr ? &r->access_settings : nullptr;
     r->readers = work_queue_new("registry", READERS);
     r->parsers = work_queue_new("schemas", PARSERS);
     r->comparers = work_queue_new("compatibility", COMPARERS);
@@ -118,8 +119,8 @@ static void on_metrics(const struct services *from, struct exposition *e)
     static const char REQUESTS[] = "millrace_registry_requests_total";
     static const char *const STATUSES[] = {"2xx", "4xx", "5xx"};
     const struct registry *r = from->subsystems->registry;
-    struct image *img = registry_is_on(r) ? quorum_image(from->quorum) : NULL;
-    if (img == NULL)
+    struct image *img = registry_is_on(r) ? quorum_image(from->quorum) : nullptr;
+    if (img == nullptr)
         return;
     metric_one(e, "millrace_registry_schemas", "gauge", "Schemas in the registry.",
                image_rows_count(img, TABLE_schemas));

@@ -28,7 +28,7 @@ static bool allows(const struct registry *r, const struct image *img, const stru
     struct slice name;
     enum acl_resource resource = registry_resource_of(subject, &name);
     bool reads = operation == ACL_READ || operation == ACL_DESCRIBE_CONFIGS;
-    if (who == NULL || permits_are_all(who) || (reads && resource == ACL_CLUSTER))
+    if (who == nullptr || permits_are_all(who) || (reads && resource == ACL_CLUSTER))
         return true;
     struct access_rules rules = {.open = r->access_settings.open};
     rules.acls = image_acls(img, &rules.count);
@@ -39,7 +39,8 @@ static bool allows(const struct registry *r, const struct image *img, const stru
 bool registry_may_read(const struct registry *r, const struct image *img, const struct permits *who,
                        const struct image_schema *s)
 {
-    for (const struct schema_version *v = NULL; (v = schemas_uses(img, s, SLICE_NULL, v)) != NULL;)
+    for (const struct schema_version *v = nullptr;
+         (v = schemas_uses(img, s, SLICE_NULL, v)) != nullptr;)
         if (allows(r, img, who, v->subject, ACL_READ))
             return true;
     return false;
@@ -89,6 +90,6 @@ bool decision_needs_schema(struct decision *d, const struct image_schema *s)
                   " needs an ACL that allows READ on the topic of a subject that has schema %d.",
                   SLICE_ARG(d->request->user), s->id);
     d->needs_newest = true; /* such a subject may have got it a moment ago */
-    refusal_log(d, schemas_uses(d->img, s, SLICE_NULL, NULL)->subject, ACL_READ);
+    refusal_log(d, schemas_uses(d->img, s, SLICE_NULL, nullptr)->subject, ACL_READ);
     return false;
 }

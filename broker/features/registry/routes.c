@@ -101,26 +101,26 @@ static const struct registry_route *route_find(struct decision *d, struct slice 
     bool known = false;
     FOR_EACH (route, TABLE, ARRAY_COUNT(TABLE)) {
         d->path = url_match(&d->arena, route->pattern, path);
-        if (d->path != NULL && strcmp(route->method, d->request->method) == 0)
+        if (d->path != nullptr && strcmp(route->method, d->request->method) == 0)
             return route;
-        known |= d->path != NULL;
+        known |= d->path != nullptr;
     }
     if (known)
         decision_fail(d, 405, "This route does not support this HTTP method.");
     else
         decision_fail(d, 404, "The schema registry has no route /" SLICE_FMT ".", SLICE_ARG(path));
-    return NULL;
+    return nullptr;
 }
 
 static void subject_read(struct decision *d)
 {
     const struct json *subject = json_get(d->path, "subject");
-    const struct json *name = subject != NULL ? subject : json_get(d->path, "scope");
-    if (name != NULL)
+    const struct json *name = subject != nullptr ? subject : json_get(d->path, "scope");
+    if (name != nullptr)
         d->subject = decision_qualify(d, name->text, d->prefix);
     if (slice_equals_text(d->subject, ":.__GLOBAL:")) /* Confluent's name for all contexts */
         d->subject = SLICE("");
-    if (subject != NULL && subject_plain(d->subject).size == 0)
+    if (subject != nullptr && subject_plain(d->subject).size == 0)
         decision_fail(d, REGISTRY_BAD_SUBJECT, "This is a context. Write :.context:subject.");
 }
 
@@ -128,10 +128,10 @@ static void body_read(struct decision *d)
 {
     size_t stop = 0;
     struct slice text = d->request->body; /* curl sends a file as its editor has saved it */
-    if (text.size > 0 && text_decode(text, &d->body_text) == NULL)
+    if (text.size > 0 && text_decode(text, &d->body_text) == nullptr)
         text = buffer_slice(&d->body_text);
     d->body = json_read_strict(&d->arena, text, BODY_DEPTH_MAX, &stop);
-    if (d->body == NULL || d->body->kind != JSON_MAP)
+    if (d->body == nullptr || d->body->kind != JSON_MAP)
         decision_fail(d, 400, "The body must be a JSON object. It was read up to byte %zu.", stop);
 }
 
@@ -149,9 +149,9 @@ void decision_make(struct decision *d)
         return;
     }
     const struct registry_route *route = route_find(d, path);
-    if (route == NULL)
+    if (route == nullptr)
         return;
-    if (d->r->access != NULL && !request->mirrors) {
+    if (d->r->access != nullptr && !request->mirrors) {
         struct principal *who = principal_new(request->user, -1);
         d->permits = permits_new(d->r->access, who, request->address, false);
         permits_add_groups(d->permits, d->r->access, request->groups);

@@ -11,16 +11,16 @@ const char *const COMPATIBILITY_NAMES[] = {"inherited",
                                            "BACKWARD_TRANSITIVE",
                                            "FORWARD_TRANSITIVE",
                                            "FULL_TRANSITIVE",
-                                           NULL};
+                                           nullptr};
 static const char *const MODE_NAMES[] = {"inherited", "READWRITE",         "READONLY",
-                                         "IMPORT",    "READONLY_OVERRIDE", NULL};
-static const char *const POLICY_NAMES[] = {"inherited", "STRICT", "LENIENT", NULL};
+                                         "IMPORT",    "READONLY_OVERRIDE", nullptr};
+static const char *const POLICY_NAMES[] = {"inherited", "STRICT", "LENIENT", nullptr};
 static const char *const SWITCH_NAMES[] = {"inherited", "false", "true"};
 
 /* Returns 0 for an unknown word. */
 static int8_t number_of(struct slice word, const char *const *names)
 {
-    for (int8_t i = 1; names[i] != NULL; i++)
+    for (int8_t i = 1; names[i] != nullptr; i++)
         if (slice_equal_any_case(word, slice_from_text(names[i])))
             return i;
     return 0;
@@ -35,7 +35,7 @@ struct subject_seen decision_seen(const struct decision *d)
 bool decision_mirror_allows(struct decision *d)
 {
     const struct image_resource *holder = schemas_holder(d->img);
-    if (holder == NULL || d->request->mirrors)
+    if (holder == nullptr || d->request->mirrors)
         return true;
     if (schemas_state_of(holder) == SCHEMAS_SEALED)
         return decision_fail(d, REGISTRY_UNAVAILABLE,
@@ -93,7 +93,7 @@ static void store(struct decision *d, struct subject_settings own)
 /* A path without a subject always has a value. */
 static bool has_value(struct decision *d, bool own, int code, const char *what)
 {
-    return own || d->path->first == NULL || d->subject.size == 0 ||
+    return own || d->path->first == nullptr || d->subject.size == 0 ||
            decision_flag(d, d->query, "defaultToGlobal") ||
            decision_fail(
                d, code,
@@ -144,13 +144,13 @@ static bool others_check(struct decision *d)
     static const char *const OTHERS[] = {"alias",           "compatibilityGroup", "validateFields",
                                          "defaultMetadata", "overrideMetadata",   "defaultRuleSet",
                                          "overrideRuleSet"};
-    bool has_any = json_get(d->body, "aliasForDeks") != NULL ||
-                   json_get(d->body, "compatibilityPolicy") != NULL ||
-                   json_get(d->body, "validateNewSchemas") != NULL ||
-                   json_get(d->body, "validateRules") != NULL; /* there are no rules */
+    bool has_any = json_get(d->body, "aliasForDeks") != nullptr ||
+                   json_get(d->body, "compatibilityPolicy") != nullptr ||
+                   json_get(d->body, "validateNewSchemas") != nullptr ||
+                   json_get(d->body, "validateRules") != nullptr; /* there are no rules */
     FOR_EACH (name, OTHERS, ARRAY_COUNT(OTHERS)) {
         decision_unsupported(d, *name, strstr(*name, "RuleSet") ? REGISTRY_BAD_RULES : 422);
-        has_any |= json_get(d->body, *name) != NULL;
+        has_any |= json_get(d->body, *name) != nullptr;
     }
     return has_any;
 }
@@ -158,15 +158,15 @@ static bool others_check(struct decision *d)
 /* Takes true or false, which are stored as 2 and 1. */
 static int8_t switch_read(struct decision *d, const char *name, int64_t before)
 {
-    if (json_get(d->body, name) == NULL)
+    if (json_get(d->body, name) == nullptr)
         return (int8_t)before;
-    return decision_field(d->body, name) != NULL ? 1 + decision_flag(d, d->body, name) : 0;
+    return decision_field(d->body, name) != nullptr ? 1 + decision_flag(d, d->body, name) : 0;
 }
 
 static void leniency_read(struct decision *d, struct subject_settings *own)
 {
     struct slice word = decision_text(d, d->body, "compatibilityPolicy");
-    if (json_get(d->body, "compatibilityPolicy") != NULL)
+    if (json_get(d->body, "compatibilityPolicy") != nullptr)
         own->policy = number_of(word, POLICY_NAMES);
     if (word.size > 0 && own->policy == 0)
         decision_fail(d, REGISTRY_BAD_LEVEL,
@@ -178,8 +178,8 @@ static void leniency_read(struct decision *d, struct subject_settings *own)
  * leaves them out. So only a request that would do nothing is refused. */
 static void unstored_drop(struct decision *d, struct subject_settings *own)
 {
-    bool is_alone = decision_field(d->body, "compatibility") == NULL &&
-                    decision_field(d->body, "normalize") == NULL;
+    bool is_alone = decision_field(d->body, "compatibility") == nullptr &&
+                    decision_field(d->body, "normalize") == nullptr;
     if (is_alone)
         decision_unsupported(d, "aliasForDeks", 422);
     if (level_of(d->img) >= LEVEL_SCHEMA_DETAILS)
@@ -196,8 +196,8 @@ void registry_put_config(struct decision *d)
 {
     struct slice word = decision_text(d, d->body, "compatibility");
     struct subject_settings own = own_of(d);
-    bool has_others = others_check(d), has_level = json_get(d->body, "compatibility") != NULL;
-    bool has_normalize = json_get(d->body, "normalize") != NULL;
+    bool has_others = others_check(d), has_level = json_get(d->body, "compatibility") != nullptr;
+    bool has_normalize = json_get(d->body, "normalize") != nullptr;
     if (has_level)
         own.compatibility = number_of(word, COMPATIBILITY_NAMES);
     own.normalize = switch_read(d, "normalize", own.normalize);
@@ -205,7 +205,7 @@ void registry_put_config(struct decision *d)
     unstored_drop(d, &own);
     /* The answer of GET has "compatibilityLevel", which a PUT must not drop. */
     bool is_lost = !has_level && !has_normalize &&
-                   (!has_others || decision_field(d->body, "compatibilityLevel") != NULL);
+                   (!has_others || decision_field(d->body, "compatibilityLevel") != nullptr);
     if (is_lost || (!slice_is_null(word) && own.compatibility == 0))
         decision_fail(d, REGISTRY_BAD_LEVEL,
                       "Invalid compatibility level. The field \"compatibility\" takes NONE, "
@@ -240,9 +240,9 @@ void registry_get_mode(struct decision *d)
 static bool is_empty(const struct image *img, struct slice name)
 {
     if (subject_plain(name).size > 0)
-        return schemas_latest(img, name, INT32_MAX, false) == NULL;
-    for (const struct schema_subject *s = NULL; (s = schemas_subjects(img, name, s)) != NULL;)
-        if (schemas_latest(img, s->name, INT32_MAX, false) != NULL)
+        return schemas_latest(img, name, INT32_MAX, false) == nullptr;
+    for (const struct schema_subject *s = nullptr; (s = schemas_subjects(img, name, s)) != nullptr;)
+        if (schemas_latest(img, s->name, INT32_MAX, false) != nullptr)
             return false;
     return true;
 }
@@ -252,7 +252,7 @@ void registry_put_mode(struct decision *d)
     struct subject_settings own = own_of(d);
     const struct json *given = json_get(d->body, "mode");
     own.mode = number_of(decision_text(d, d->body, "mode"), MODE_NAMES);
-    if (own.mode == 0 && (given == NULL || given->kind != JSON_NULL))
+    if (own.mode == 0 && (given == nullptr || given->kind != JSON_NULL))
         decision_fail(d, REGISTRY_BAD_MODE,
                       "Invalid mode. The field \"mode\" takes READWRITE, READONLY, "
                       "READONLY_OVERRIDE or IMPORT.");
@@ -273,8 +273,8 @@ void registry_put_mode(struct decision *d)
 /* The first subject of the context d->subject that has a mode of its own, or NULL. */
 static const struct schema_subject *subject_with_mode(const struct decision *d)
 {
-    const struct schema_subject *s = NULL;
-    while ((s = schemas_subjects(d->img, d->subject, s)) != NULL)
+    const struct schema_subject *s = nullptr;
+    while ((s = schemas_subjects(d->img, d->subject, s)) != nullptr)
         if (s->settings.mode != 0 && subject_plain(s->name).size > 0 &&
             slice_equal(subject_prefix(s->name), d->subject))
             break;
@@ -286,10 +286,10 @@ static const struct schema_subject *subject_with_mode(const struct decision *d)
 void registry_delete_mode(struct decision *d)
 {
     bool recursive = decision_flag(d, d->query, "recursive");
-    const struct schema_subject *inner = recursive ? subject_with_mode(d) : NULL;
+    const struct schema_subject *inner = recursive ? subject_with_mode(d) : nullptr;
     d->needs_newest |= recursive;
-    d->goes_on = inner != NULL;
-    if (inner != NULL)
+    d->goes_on = inner != nullptr;
+    if (inner != nullptr)
         d->subject = arena_copy(&d->arena, inner->name);
     struct subject_settings own = own_of(d);
     if (recursive && own.mode == 0)

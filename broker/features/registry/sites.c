@@ -27,11 +27,11 @@ static void subjects_fill(const struct image *img, struct arena *arena,
     out->highest_id = (int32_t)schemas_highest_id(img);
     if (schemas_are_copied(schemas_state_of(holder)))
         out->schemas_source = arena_copy(arena, mirror_setting(holder, MIRROR_CLUSTER_ID));
-    for (const struct schema_subject *s = NULL;
-         (s = schemas_subjects(img, SLICE(""), s)) != NULL;) {
+    for (const struct schema_subject *s = nullptr;
+         (s = schemas_subjects(img, SLICE(""), s)) != nullptr;) {
         struct mirror_facts_version *first = next;
-        for (const struct schema_version *v = NULL;
-             (v = schemas_versions(img, s->name, v)) != NULL;)
+        for (const struct schema_version *v = nullptr;
+             (v = schemas_versions(img, s->name, v)) != nullptr;)
             *next++ = (struct mirror_facts_version){
                 v->version, v->id, v->deleted,
                 schemas_find(img, v->context, v->id)->keys[SCHEMA_KEY_GUID]};

@@ -28,7 +28,7 @@ static void version_check(struct decision *d, const struct draft *draft,
     int8_t level = draft->put.subject.settings.compatibility;
     const struct parsed_schema *old =
         registry_parse(d->r, d->img, schemas_find(d->img, v->context, v->id));
-    if (old->schema == NULL) {
+    if (old->schema == nullptr) {
         buffer_printf(lines,
                       "Version %d cannot be compared, because it is not valid: " SLICE_FMT "\n",
                       v->version, SLICE_ARG(old->why));
@@ -66,22 +66,22 @@ static struct slice obstacles_of(struct decision *d, const struct draft *draft,
                                  const struct schema_version *only)
 {
     int8_t level = draft->put.subject.settings.compatibility;
-    bool all = only == NULL && level >= COMPATIBILITY_BACKWARD_TRANSITIVE;
+    bool all = only == nullptr && level >= COMPATIBILITY_BACKWARD_TRANSITIVE;
     const struct schema_version *v = only ?: schemas_latest(d->img, d->subject, INT32_MAX, false);
     struct buffer lines = {0};
     bool has_all_steps = d->steps == 0;
-    if (d->code != 0 || level == COMPATIBILITY_NONE || v == NULL)
+    if (d->code != 0 || level == COMPATIBILITY_NONE || v == nullptr)
         return SLICE("");
     if (d->must_not_compare) {
         d->wants_to_compare = d->needs_newest = true;
         decision_fail(d, REGISTRY_UNAVAILABLE, "The schemas are not compared yet.");
     }
-    while (d->code == 0 && v != NULL && lines.size == 0) {
+    while (d->code == 0 && v != nullptr && lines.size == 0) {
         if (d->steps <= SCHEMA_REQUEST_STEPS_MAX)
             version_check(d, draft, v, &lines);
         else
             budget_refuse(d, has_all_steps, v->version, &lines);
-        v = all ? schemas_latest(d->img, d->subject, v->version - 1, false) : NULL;
+        v = all ? schemas_latest(d->img, d->subject, v->version - 1, false) : nullptr;
     }
     struct slice text = arena_copy(&d->arena, buffer_slice(&lines));
     buffer_deinit(&lines);
@@ -106,12 +106,12 @@ static void verdict_put(struct decision *d, struct slice obstacles)
 
 void registry_test(struct decision *d)
 {
-    const struct schema_version *only = NULL;
+    const struct schema_version *only = nullptr;
     struct draft draft;
-    if (json_get(d->path, "version") != NULL) {
+    if (json_get(d->path, "version") != nullptr) {
         int32_t number = decision_version_number(d);
         only = schemas_latest(d->img, d->subject, number > 0 ? number : INT32_MAX, false);
-        if (number > 0 && (only == NULL || only->version != number))
+        if (number > 0 && (only == nullptr || only->version != number))
             decision_fail(d, REGISTRY_NO_VERSION, "Version %d not found.", number);
     }
     if (draft_read(d, false, &draft) && draft_is_valid(d, &draft))
@@ -125,10 +125,10 @@ void registry_test(struct decision *d)
 static const struct schema_version *version_find(struct decision *d)
 {
     struct draft_search search = {decision_flag(d, d->query, "deleted"), .is_generous = true};
-    const struct schema_version *v = NULL;
+    const struct schema_version *v = nullptr;
     struct draft draft = {0};
     if (decision_has_subject(d, search.deleted) && draft_read(d, false, &draft) &&
-        (v = draft_find(d, &draft, search)) == NULL && draft_is_valid(d, &draft))
+        (v = draft_find(d, &draft, search)) == nullptr && draft_is_valid(d, &draft))
         decision_fail(d, REGISTRY_NO_SCHEMA,
                       "Schema not found in the subject '" SLICE_FMT
                       "'. Docs, defaults, properties and references count, too.",
@@ -144,19 +144,19 @@ static const struct schema_version *version_find_elsewhere(struct decision *d)
 {
     struct slice name = decision_text(d, d->path, "subject"), own = d->subject,
                  message = d->message;
-    const struct schema_version *v = NULL, *other = NULL;
+    const struct schema_version *v = nullptr, *other = nullptr;
     int code = d->code;
-    while (v == NULL && d->searched_bytes <= SCHEMA_REQUEST_MEMORY_MAX &&
-           (other = decision_namesakes(d, name, other)) != NULL) {
+    while (v == nullptr && d->searched_bytes <= SCHEMA_REQUEST_MEMORY_MAX &&
+           (other = decision_namesakes(d, name, other)) != nullptr) {
         d->code = 0;
         d->subject = other->subject;
-        v = slice_equal(other->subject, own) ? NULL : version_find(d);
-        if (v != NULL &&
+        v = slice_equal(other->subject, own) ? nullptr : version_find(d);
+        if (v != nullptr &&
             !slice_equal(decision_find_use(d, name, &(struct envelope){.id = v->id})->subject,
                          v->subject))
-            v = NULL;
+            v = nullptr;
     }
-    d->code = v != NULL ? 0 : code;
+    d->code = v != nullptr ? 0 : code;
     d->message = message;
     d->subject = own;
     return v;
@@ -168,7 +168,7 @@ void registry_look_up(struct decision *d)
     /* An invalid schema may only lack its references, which are in the other context. */
     if (d->code / 100 == 404 || d->code == REGISTRY_BAD_SCHEMA)
         v = version_find_elsewhere(d);
-    if (v != NULL)
+    if (v != nullptr)
         decision_put_version(d, v);
 }
 
@@ -177,8 +177,8 @@ void registry_look_up(struct decision *d)
 static int32_t next_version(struct decision *d)
 {
     const struct schema_version *last = schemas_latest(d->img, d->subject, INT32_MAX, true);
-    if (last == NULL || last->version < INT32_MAX)
-        return last != NULL ? last->version + 1 : 1;
+    if (last == nullptr || last->version < INT32_MAX)
+        return last != nullptr ? last->version + 1 : 1;
     decision_fail(d, REGISTRY_BAD_VERSION, "The subject has the highest possible version.");
     return INT32_MAX;
 }
@@ -223,7 +223,7 @@ static void version_add(struct decision *d, struct draft *draft)
                       version);
     }
     references_check(d, c);
-    struct slice obstacles = obstacles_of(d, draft, NULL);
+    struct slice obstacles = obstacles_of(d, draft, nullptr);
     if (obstacles.size > 0)
         decision_fail(d, REGISTRY_INCOMPATIBLE,
                       "Schema being registered is incompatible with an earlier schema of the "
@@ -233,7 +233,7 @@ static void version_add(struct decision *d, struct draft *draft)
     const struct schema_version *last = schemas_latest(d->img, d->subject, INT32_MAX, false);
     if (slice_is_null(c->schema.metadata))
         c->schema.metadata =
-            last != NULL ? schemas_find(d->img, last->context, last->id)->metadata : SLICE("");
+            last != nullptr ? schemas_find(d->img, last->context, last->id)->metadata : SLICE("");
     if (c->version != 0 || schema_metadata_is_stamped(c->schema.metadata))
         c->schema.metadata = schema_metadata_stamp(d, c->schema.metadata, version);
     c->schema.id = -1;
@@ -250,13 +250,13 @@ static void version_register(struct decision *d, struct draft *draft)
     struct draft_search search = {
         .is_generous = c->subject.settings.mode != SUBJECT_READWRITE || schemas_holder(d->img),
         .id = c->schema.id,
-        .version = c->version < 0 && last != NULL ? last->version : c->version};
-    const struct schema_version *v = last != NULL ? draft_find(d, draft, search) : NULL;
-    bool is_not_last = last != NULL && (v == NULL || v->version != last->version);
+        .version = c->version < 0 && last != nullptr ? last->version : c->version};
+    const struct schema_version *v = last != nullptr ? draft_find(d, draft, search) : nullptr;
+    bool is_not_last = last != nullptr && (v == nullptr || v->version != last->version);
     if (decision_flag(d, d->body, "propagateSchemaTags") && is_not_last &&
         registry_may_have_tags(schemas_find(d->img, last->context, last->id)))
         decision_unsupported(d, "propagateSchemaTags", 422);
-    else if (v != NULL)
+    else if (v != nullptr)
         decision_put_version(d, v);
     else if (draft_is_valid(d, draft))
         version_add(d, draft);
@@ -267,7 +267,7 @@ static int64_t imported_time_ms(const struct decision *d)
 {
     const struct json *given = decision_field(d->body, "ts");
     int64_t time_ms;
-    if (given != NULL && slice_to_number(given->text, 1, INT64_MAX, &time_ms))
+    if (given != nullptr && slice_to_number(given->text, 1, INT64_MAX, &time_ms))
         return time_ms;
     return d->request->mirrors ? 0 : clock_wall_ms();
 }
@@ -284,23 +284,23 @@ static void version_import(struct decision *d, struct draft *draft)
         decision_fail(d, 400, "The field \"guid\" must be a UUID.");
     const struct image_schema *holder =
         schemas_find(d->img, subject_context(d->subject), c->schema.id);
-    d->id_is_taken = holder != NULL && !schemas_are_same(holder, &c->schema);
+    d->id_is_taken = holder != nullptr && !schemas_are_same(holder, &c->schema);
     if (d->id_is_taken)
         decision_fail(d, REGISTRY_NOT_PERMITTED,
                       "Another schema has the id %d. Import into an empty registry or context.",
                       holder->id);
     const struct schema_version *v =
-        holder != NULL ? schemas_uses(d->img, holder, d->subject, NULL) : NULL;
+        holder != nullptr ? schemas_uses(d->img, holder, d->subject, nullptr) : nullptr;
     if (c->version <= 0)
-        c->version = v != NULL ? v->version : next_version(d);
+        c->version = v != nullptr ? v->version : next_version(d);
     c->deleted = d->request->mirrors && decision_flag(d, d->body, "deleted");
     v = schemas_version(d->img, d->subject, c->version);
-    if (v != NULL && v->id != c->schema.id)
+    if (v != nullptr && v->id != c->schema.id)
         decision_fail(d, REGISTRY_NOT_PERMITTED,
                       "Version %d of the subject '" SLICE_FMT
                       "' has the id %d already. To replace it, delete it permanently first.",
                       v->version, SLICE_ARG(v->subject), v->id);
-    else if (v != NULL && v->deleted == c->deleted)
+    else if (v != nullptr && v->deleted == c->deleted)
         decision_put_version(d, v);
     else
         submit(d, c, imported_time_ms(d), "a version was imported");

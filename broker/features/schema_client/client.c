@@ -11,16 +11,16 @@
 
 struct slice sr_text(const struct json *map, const char *key)
 {
-    const struct json *value = map != NULL ? json_get(map, key) : NULL;
-    return value != NULL && value->kind == JSON_STRING ? value->text : SLICE_NULL;
+    const struct json *value = map != nullptr ? json_get(map, key) : nullptr;
+    return value != nullptr && value->kind == JSON_STRING ? value->text : SLICE_NULL;
 }
 
 int32_t sr_number(const struct json *map, const char *key)
 {
-    const struct json *value = map != NULL ? json_get(map, key) : NULL;
+    const struct json *value = map != nullptr ? json_get(map, key) : nullptr;
     int64_t number;
-    return value != NULL && slice_to_number(value->text, 0, INT32_MAX, &number) ? (int32_t)number
-                                                                                : -1;
+    return value != nullptr && slice_to_number(value->text, 0, INT32_MAX, &number) ? (int32_t)number
+                                                                                   : -1;
 }
 
 bool sr_fail(struct sr_session *s, int status, const char *fmt, ...)
@@ -51,7 +51,7 @@ const struct json *sr_ask(struct sr_session *s, struct sr_request request)
     s->arena->limit_bytes = 0;
     s->code = MAX(sr_number(answer, "error_code"), 0);
     s->why = s->status == 0 ? text : sr_text(answer, "message");
-    if (s->status / 100 == 2 && answer != NULL) {
+    if (s->status / 100 == 2 && answer != nullptr) {
         s->status = SR_OK;
         return answer;
     }
@@ -60,16 +60,16 @@ const struct json *sr_ask(struct sr_session *s, struct sr_request request)
     else if (s->why.size == 0 || (s->status == SR_NOT_FOUND && s->code == 0))
         sr_fail(s, s->status, "The server answered with status %d.%s", s->status,
                 s->status == SR_NOT_FOUND || s->status < 400 ? " " NO_REGISTRY : "");
-    return NULL;
+    return nullptr;
 }
 
 const struct json *sr_get(struct sr_session *s, enum json_kind kind, const char *path)
 {
     const struct json *answer = sr_ask(s, (struct sr_request){"GET", path, SLICE_NULL});
-    if (answer == NULL || answer->kind == kind)
+    if (answer == nullptr || answer->kind == kind)
         return answer;
     sr_fail(s, SR_UNUSABLE, "The answer to %s has another form. " NO_REGISTRY, path);
-    return NULL;
+    return nullptr;
 }
 
 const char *sr_path(struct sr_session *s, const char *before, struct slice name, const char *fmt,

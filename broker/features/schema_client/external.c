@@ -56,7 +56,7 @@ static bool recall(struct sr_external *x, struct slice path, int *status, struct
 {
     mutex_lock(&x->lock);
     const struct kept *k = map_find(&x->kept, path);
-    bool found = k != NULL && clock_monotonic_ms() < k->until_ms;
+    bool found = k != nullptr && clock_monotonic_ms() < k->until_ms;
     if (found) {
         *status = k->status;
         buffer_append(answer, k->body, k->size);
@@ -91,14 +91,14 @@ static int start(const struct services *services, void **state)
     const char *url = config_text(services->config, CONFIG_SR_URL);
     struct settings settings = {0};
     struct buffer why = {0};
-    if (url == NULL || !services->config->is_broker)
+    if (url == nullptr || !services->config->is_broker)
         return 0;
     struct sr_external *x = mem_zalloc(sizeof(*x));
     for (enum config_key key = CONFIG_SR_URL; key <= CONFIG_SR_KEY_PASSWORD; key++)
-        if (config_text(services->config, key) != NULL)
+        if (config_text(services->config, key) != nullptr)
             settings_put(&settings, config_name(key), config_text(services->config, key));
     struct sr_remote_options options = {.timeout_ms = TIMEOUT_MS, .stopped = &x->stopped};
-    if ((x->remote = sr_remote_new(&settings, options, &why)) == NULL) {
+    if ((x->remote = sr_remote_new(&settings, options, &why)) == nullptr) {
         LOG_WARN("cannot use schema.registry.url, so it is ignored", "reason=\"" SLICE_FMT "\"",
                  SLICE_ARG(buffer_slice(&why)));
         free(x);

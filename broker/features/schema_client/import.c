@@ -27,7 +27,7 @@ static bool is_unset(const struct sr_session *s)
 static bool settings_get(struct sr_session *s, struct sr_subject *subject)
 {
     const struct json *config = sr_get(s, JSON_MAP, config_path(s, subject->name));
-    if (config == NULL && !is_unset(s))
+    if (config == nullptr && !is_unset(s))
         return false;
     subject->level = sr_text(config, "compatibilityLevel");
     subject->policy = sr_text(config, "compatibilityPolicy");
@@ -36,19 +36,20 @@ static bool settings_get(struct sr_session *s, struct sr_subject *subject)
         subject->other = SLICE("compatibilityPolicy");
         subject->policy = SLICE_NULL;
     }
-    for (const struct json *it = config != NULL ? config->first : NULL; it != NULL; it = it->next)
+    for (const struct json *it = config != nullptr ? config->first : nullptr; it != nullptr;
+         it = it->next)
         if (slice_equals_text(it->key, "normalize") && it->kind <= JSON_TRUE)
             subject->normalize = it->kind;
         else if (slice_equals_text(it->key, "validateNewSchemas") && it->kind <= JSON_TRUE)
             subject->validate = it->kind;
         else if (names_have(SLICE(OTHER_SETTINGS), it->key) &&
-                 (it->text.size > 0 || it->first != NULL))
+                 (it->text.size > 0 || it->first != nullptr))
             subject->other = it->key;
     if (subject->name.size == 0)
         return true;
     const struct json *mode = sr_get(s, JSON_MAP, sr_path(s, "/mode/", subject->name, "%s", ""));
     subject->mode = sr_text(mode, "mode");
-    return mode != NULL || is_unset(s);
+    return mode != nullptr || is_unset(s);
 }
 
 /* A proxy's 404 must not be taken for a deletion. */
@@ -62,10 +63,10 @@ static bool versions_get(struct sr_session *s, struct sr_subject *subject)
 {
     size_t count, live_count, at = 0;
     const int32_t *all = sr_versions(s, subject->name, true, &count);
-    if (all == NULL)
+    if (all == nullptr)
         return is_gone(s);
     const int32_t *live = sr_versions(s, subject->name, false, &live_count);
-    if (live == NULL && !is_gone(s))
+    if (live == nullptr && !is_gone(s))
         return false;
     subject->versions = arena_need(s->arena, count * sizeof(*subject->versions));
     FOR_EACH (number, all, count) {
@@ -118,7 +119,7 @@ bool sr_contents_read(struct sr_session *s, struct sr_contents *out)
     const struct slice *names = sr_subjects(s, true, &count);
     struct slice context = SLICE("");
     *out = (struct sr_contents){0};
-    if (names == NULL)
+    if (names == nullptr)
         return false;
     out->subjects = arena_need(s->arena, (2 * count + 1) * sizeof(*out->subjects));
     out->subjects[out->count++].name = context;
@@ -141,14 +142,14 @@ bool sr_contents_read(struct sr_session *s, struct sr_contents *out)
 
 static bool unset(struct sr_session *s, const char *path)
 {
-    return sr_ask(s, (struct sr_request){"DELETE", path, SLICE_NULL}) != NULL || is_gone(s);
+    return sr_ask(s, (struct sr_request){"DELETE", path, SLICE_NULL}) != nullptr || is_gone(s);
 }
 
 /* Closes the object, and frees it. */
 static bool put(struct sr_session *s, const char *path, struct buffer *body)
 {
     json_close(body, '}');
-    bool done = sr_ask(s, (struct sr_request){"PUT", path, buffer_slice(body)}) != NULL;
+    bool done = sr_ask(s, (struct sr_request){"PUT", path, buffer_slice(body)}) != nullptr;
     buffer_deinit(body);
     return done;
 }
@@ -196,16 +197,16 @@ static bool version_register(struct sr_session *s, const struct sr_version *v)
     const struct json *answer =
         sr_version_post(s, sr_path(s, "/subjects/", v->subject, "/versions"), v);
     int32_t id = sr_number(answer, "id"), version = sr_number(answer, "version");
-    if (answer != NULL && (id != v->id || (version >= 0 && version != v->version)))
+    if (answer != nullptr && (id != v->id || (version >= 0 && version != v->version)))
         return sr_fail(s, SR_UNUSABLE, "The registry did not keep the id %d and the version.",
                        v->id);
-    return answer != NULL;
+    return answer != nullptr;
 }
 
 static bool version_delete(struct sr_session *s, const struct sr_version *v)
 {
     const char *path = sr_path(s, "/subjects/", v->subject, "/versions/%d", v->version);
-    return sr_ask(s, (struct sr_request){"DELETE", path, SLICE_NULL}) != NULL ||
+    return sr_ask(s, (struct sr_request){"DELETE", path, SLICE_NULL}) != nullptr ||
            s->code == DELETED_ALREADY;
 }
 
@@ -231,12 +232,12 @@ bool sr_ids_reserve(struct sr_session *s, const struct sr_contents *source)
     FOR_EACH (it, source->subjects, source->count) {
         struct sr_version v = {.version = -1, .type = SLICE("AVRO"), .text = SLICE("\"null\"")};
         v.id = MIN(it->highest_id, INT32_MAX - RESERVED_IDS) + RESERVED_IDS;
-        if (it->highest_id == 0 || id_get(s, it->name, it->highest_id) != NULL ||
-            id_get(s, it->name, v.id) != NULL)
+        if (it->highest_id == 0 || id_get(s, it->name, it->highest_id) != nullptr ||
+            id_get(s, it->name, v.id) != nullptr)
             continue;
         v.subject = arena_printf(s->arena, SLICE_FMT "__reserved-ids", SLICE_ARG(it->name));
         if (!mode_set(s, v.subject, SLICE("IMPORT")) ||
-            sr_version_post(s, sr_path(s, "/subjects/", v.subject, "/versions"), &v) == NULL ||
+            sr_version_post(s, sr_path(s, "/subjects/", v.subject, "/versions"), &v) == nullptr ||
             !unset(s, sr_path(s, "/subjects/", v.subject, "%s", "")) ||
             !unset(s, sr_path(s, "/subjects/", v.subject, "?permanent=true")))
             return false;

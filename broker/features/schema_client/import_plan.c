@@ -42,7 +42,7 @@ static void index_fill(struct planner *p, const struct sr_contents *source,
             struct slice key = key_of(p, subject->name, v->version);
             struct item *it = arena_need(p->arena, sizeof(*it));
             *it = (struct item){subject, v, map_find(&p->versions, key), UNSEEN, 0};
-            p->plan.extra -= it->there != NULL;
+            p->plan.extra -= it->there != nullptr;
             map_put(&p->items, key, it);
         }
 }
@@ -53,8 +53,8 @@ static bool normalize(const struct sr_version *v, struct buffer *out)
 {
     struct schema_source source = {.text = v->text, .is_stored = true};
     struct schema *parsed =
-        schema_type_read(v->type, &source.type) ? schema_parse(&source, out) : NULL;
-    if (parsed == NULL)
+        schema_type_read(v->type, &source.type) ? schema_parse(&source, out) : nullptr;
+    if (parsed == nullptr)
         return false;
     schema_print(parsed, SCHEMA_NORMALIZED, out);
     schema_free(parsed);
@@ -89,10 +89,10 @@ static struct slice conflict_of(struct planner *p, const struct item *it)
 {
     const struct sr_version *v = it->version;
     const struct sr_version *other = map_find(&p->ids, key_of(p, sr_context_of(v->subject), v->id));
-    if (it->there != NULL && it->there->id != v->id)
+    if (it->there != nullptr && it->there->id != v->id)
         return arena_printf(p->arena, "it has the id %d in the source, but %d in the target", v->id,
                             it->there->id);
-    if (other != NULL && !is_same(p, v, other))
+    if (other != nullptr && !is_same(p, v, other))
         return arena_printf(p->arena, "in the target, its id %d is another schema, of " SLICE_FMT,
                             v->id, SLICE_ARG(other->subject));
     return SLICE_NULL;
@@ -101,24 +101,24 @@ static struct slice conflict_of(struct planner *p, const struct item *it)
 static struct slice obstacle_of(struct planner *p, const struct item *it)
 {
     const struct sr_version *v = it->version;
-    if (it->there != NULL)
+    if (it->there != nullptr)
         return it->there->deleted && !v->deleted ? SLICE("it is deleted in the target")
                                                  : SLICE_NULL;
-    if (v->rules != NULL)
+    if (v->rules != nullptr)
         return SLICE("it has rules, without which clients would not encrypt or check its records");
     FOR_EACH (r, v->references, v->references_count) {
         const struct item *needed = referred(p, it, r);
-        if (needed == NULL || needed->state != TAKEN)
+        if (needed == nullptr || needed->state != TAKEN)
             return arena_printf(p->arena, "it refers to version %d of " SLICE_FMT ", which %s",
                                 r->version, SLICE_ARG(r->subject),
-                                needed == NULL ? "the source did not list" : "is not copied");
+                                needed == nullptr ? "the source did not list" : "is not copied");
     }
     return SLICE_NULL;
 }
 
 static bool needs_delete(const struct item *it)
 {
-    return it->version->deleted && (it->there == NULL || !it->there->deleted);
+    return it->version->deleted && (it->there == nullptr || !it->there->deleted);
 }
 
 static void judge(struct planner *p, struct item *it)
@@ -134,8 +134,8 @@ static void judge(struct planner *p, struct item *it)
         return;
     }
     vec_push(&p->taken, it);
-    p->plan.present += it->there != NULL;
-    if (it->there == NULL || needs_delete(it))
+    p->plan.present += it->there != nullptr;
+    if (it->there == nullptr || needs_delete(it))
         map_put(&p->changed, it->subject->name, it);
 }
 
@@ -145,7 +145,7 @@ static void judge_all(struct planner *p)
     VEC(struct item *) path = {0};
     MAP_FOR_EACH (entry, &p->items)
         for (struct item *next = entry->value;;) {
-            if (next != NULL && next->state == UNSEEN) {
+            if (next != nullptr && next->state == UNSEEN) {
                 next->state = WAITING;
                 vec_push(&path, next);
             }
@@ -167,12 +167,12 @@ static bool subject_needs(const struct planner *p, const struct sr_subject *subj
 {
     static const struct sr_subject NONE;
     const struct sr_subject *there = map_find(&p->subjects, subject->name);
-    bool changes = map_find(&p->changed, subject->name) != NULL;
-    if (there == NULL && subject->versions_count > 0 && !changes)
+    bool changes = map_find(&p->changed, subject->name) != nullptr;
+    if (there == nullptr && subject->versions_count > 0 && !changes)
         return false; /* all of it is left out */
     if (subject->name.size == 0 && subject->level.size == 0)
         return false; /* the source does not tell its global level */
-    there = there != NULL ? there : &NONE;
+    there = there != nullptr ? there : &NONE;
     bool differs =
         !slice_equal(subject->level, there->level) || subject->normalize != there->normalize ||
         !slice_equal(subject->policy, there->policy) || subject->validate != there->validate;
@@ -188,7 +188,7 @@ static void subject_steps_add(struct planner *p, const struct sr_contents *sourc
 {
     FOR_EACH (subject, source->subjects, source->count)
         if (subject_needs(p, subject, action))
-            vec_push(&p->plan.steps, ((struct sr_step){action, subject, NULL}));
+            vec_push(&p->plan.steps, ((struct sr_step){action, subject, nullptr}));
 }
 
 static void version_step_add(struct planner *p, const struct item *it, enum sr_action action)
@@ -204,7 +204,7 @@ struct sr_plan sr_plan_make(struct arena *arena, const struct sr_contents *sourc
     judge_all(&p);
     subject_steps_add(&p, source, SR_OPEN);
     FOR_EACH (it, p.taken.items, p.taken.count)
-        if ((*it)->there == NULL)
+        if ((*it)->there == nullptr)
             version_step_add(&p, *it, SR_REGISTER);
     for (size_t i = p.taken.count; i-- > 0;)
         if (needs_delete(p.taken.items[i]))

@@ -24,7 +24,7 @@ static void fetch(void *arg)
 {
     struct fetching *f = arg;
     for (size_t i; (i = f->next++) < f->count;) {
-        if (f->failure != NULL) {
+        if (f->failure != nullptr) {
             f->pages[i] = *f->failure;
             continue;
         }
@@ -56,7 +56,7 @@ struct mirror_facts_page *sr_pages_get(struct sr_client client, const struct sli
         started++;
     fetch(&f);
     while (started > 0)
-        pthread_join(helpers[--started], NULL);
+        pthread_join(helpers[--started], nullptr);
     mutex_deinit(&f.lock);
     return f.pages;
 }

@@ -59,7 +59,7 @@ static void misses_forget(struct part *p)
 
 void sr_decoder_free(struct sr_decoder *d)
 {
-    if (d == NULL)
+    if (d == nullptr)
         return;
     known_forget(d);
     FOR_EACH (p, d->parts, SR_PARTS) {
@@ -78,7 +78,7 @@ static bool may_be_foreign(struct sr_session *s, const struct sr_version *v, str
         slice_equal(v->subject, subject))
         return false;
     const struct json *contexts = sr_get(s, JSON_LIST, "/contexts");
-    return contexts != NULL && json_count(contexts) > 1;
+    return contexts != nullptr && json_count(contexts) > 1;
 }
 
 /* Adds a schema or a miss. */
@@ -91,8 +91,8 @@ static struct schema *look_up(struct sr_decoder *d, struct part *p, struct sr_de
     struct slice key = buffer_slice(&p->key);
     struct slice subject = slice_of(key.data + name.size + 1, key.size - name.size - 1);
     arena_init(&arena, 0);
-    struct schema *schema = sr_schema_get(&s, name, subject, &v) ? sr_parse(&s, &v) : NULL;
-    if (schema != NULL) {
+    struct schema *schema = sr_schema_get(&s, name, subject, &v) ? sr_parse(&s, &v) : nullptr;
+    if (schema != nullptr) {
         out->may_be_foreign = may_be_foreign(&s, &v, subject);
         if (d->known_bytes > KNOWN_BYTES_MAX)
             known_forget(d);
@@ -115,23 +115,24 @@ static const struct schema *schema_find(struct sr_decoder *d, struct part *p,
 {
     struct slice key = buffer_slice(&p->key);
     const struct schema *schema = map_find(&d->known, key);
-    if (schema != NULL)
+    if (schema != nullptr)
         return schema;
-    if (d->client.lacks != NULL && d->client.lacks(d->client.arg, named)) {
+    if (d->client.lacks != nullptr && d->client.lacks(d->client.arg, named)) {
         out->status = SR_NOT_FOUND;
         out->problem = SLICE("The registry has no such schema.");
-        return NULL;
+        return nullptr;
     }
     if (clock_monotonic_ms() >= p->forget_ms)
         misses_forget(p);
-    if (map_find(&p->misses, key) == NULL && p->misses.count < MISSES_MAX &&
-        (schema = look_up(d, p, out)) != NULL)
+    if (map_find(&p->misses, key) == nullptr && p->misses.count < MISSES_MAX &&
+        (schema = look_up(d, p, out)) != nullptr)
         return schema;
     const struct miss *miss = map_find(&p->misses, key);
-    out->status = miss != NULL ? miss->status : SR_NOT_FOUND;
+    out->status = miss != nullptr ? miss->status : SR_NOT_FOUND;
     out->problem = slice_from_text(
-        miss != NULL ? miss->why : "It was not looked up, because many other ids were not found.");
-    return NULL;
+        miss != nullptr ? miss->why
+                        : "It was not looked up, because many other ids were not found.");
+    return nullptr;
 }
 
 /* Each context counts its own ids, and the registry finds the context by the subject. Returns the
@@ -178,7 +179,7 @@ struct sr_decoded sr_decode(struct sr_decoder *d, struct slice topic, enum sr_pa
         return out;
     out.schema = key_write(&e, topic, part, &p->key);
     const struct schema *schema = schema_find(d, p, &e, &out);
-    if (schema == NULL)
+    if (schema == nullptr)
         return out;
     buffer_clear(&p->json);
     buffer_clear(&p->problem);
@@ -230,7 +231,7 @@ bool sr_encoder_open(struct sr_encoder *e, struct sr_session *s, struct slice su
     if (!sr_version_get(s, subject, version, false, &v) ||
         (sr_context_of(subject).size == 0 && !readers_find(e, s, &v)))
         return false;
-    if (v.rules != NULL)
+    if (v.rules != nullptr)
         return sr_fail(s, SR_UNUSABLE,
                        "The schema has rules, which may encrypt fields. Only Confluent's "
                        "serializers apply them.");
@@ -238,7 +239,7 @@ bool sr_encoder_open(struct sr_encoder *e, struct sr_session *s, struct slice su
         return sr_fail(s, SR_UNUSABLE, "Only a Protobuf schema has messages to choose from.");
     e->id = v.id;
     e->schema = sr_parse(s, &v);
-    return e->schema != NULL;
+    return e->schema != nullptr;
 }
 
 void sr_encoder_close(struct sr_encoder *e)
@@ -246,7 +247,7 @@ void sr_encoder_close(struct sr_encoder *e)
     schema_free(e->schema);
     buffer_deinit(&e->out);
     buffer_deinit(&e->why);
-    e->schema = NULL;
+    e->schema = nullptr;
 }
 
 static bool encode_as(struct sr_encoder *e, struct slice message, struct slice json,
@@ -261,7 +262,7 @@ static bool encode_as(struct sr_encoder *e, struct slice message, struct slice j
  * taken for another one has an "@type", which still has to fit. */
 bool sr_encode(struct sr_encoder *e, struct slice message, struct slice *bytes)
 {
-    if (e->schema == NULL || slice_is_null(*bytes))
+    if (e->schema == nullptr || slice_is_null(*bytes))
         return true;
     bool is_exported =
         message.size > 0 && e->message.size == 0 && schema_type_of(e->schema) == SCHEMA_PROTOBUF;

@@ -54,12 +54,12 @@ static const char *prefixed(const struct settings *s, const char *name)
     FOR_EACH (it, s->all.list.items, s->all.list.count)
         if (strcmp(without_prefix(it->key), name) == 0 && it->value[0] != '\0')
             return it->value;
-    return NULL;
+    return nullptr;
 }
 
 static const char *either(const struct settings *s, const char *name)
 {
-    return prefixed(s, name) != NULL ? prefixed(s, name) : setting(s, name);
+    return prefixed(s, name) != nullptr ? prefixed(s, name) : setting(s, name);
 }
 
 static bool is_one_of(const char *value, const char *words)
@@ -84,11 +84,11 @@ static const char *places_read(struct sr_remote *r, const struct settings *s)
         if (!secure && strncasecmp(text, "http://", 7) != 0)
             return "the registry's address must begin with http:// or https://";
         struct place place = {text,
-                              at != NULL ? KEEP(r, "%.*s%s", 7 + secure, text, at + 1) : text};
+                              at != nullptr ? KEEP(r, "%.*s%s", 7 + secure, text, at + 1) : text};
         vec_push(&r->places, place);
         r->has_tls = r->has_tls || secure;
     }
-    return r->places.count == 0 ? SR_URL " has no address" : NULL;
+    return r->places.count == 0 ? SR_URL " has no address" : nullptr;
 }
 
 static const char *login_read(struct sr_remote *r, const struct settings *s)
@@ -97,72 +97,72 @@ static const char *login_read(struct sr_remote *r, const struct settings *s)
     const char *bearer = either(s, "bearer.auth.credentials.source");
     const char *info = either(s, "basic.auth.user.info"), *token = either(s, "bearer.auth.token");
     const char *user = r->options.user, *password = r->options.password;
-    if (basic != NULL && !is_one_of(basic, "URL,USER_INFO,SASL_INHERIT"))
+    if (basic != nullptr && !is_one_of(basic, "URL,USER_INFO,SASL_INHERIT"))
         return "basic.auth.credentials.source must be URL, USER_INFO or SASL_INHERIT";
-    if (bearer != NULL && !is_one_of(bearer, "STATIC_TOKEN"))
+    if (bearer != nullptr && !is_one_of(bearer, "STATIC_TOKEN"))
         return "bearer.auth.credentials.source must be STATIC_TOKEN, with bearer.auth.token";
-    if (token != NULL && strpbrk(token, "\r\n") != NULL)
+    if (token != nullptr && strpbrk(token, "\r\n") != nullptr)
         return "bearer.auth.token must be one line";
-    if (info != NULL && !is_one_of(basic, "URL,SASL_INHERIT")) {
-        if (strchr(info, ':') == NULL)
+    if (info != nullptr && !is_one_of(basic, "URL,SASL_INHERIT")) {
+        if (strchr(info, ':') == nullptr)
             return "basic.auth.user.info must have the form USER:PASSWORD";
         user = KEEP(r, "%.*s", (int)strcspn(info, ":"), info);
         password = strchr(info, ':') + 1;
     }
-    r->bearer = token != NULL ? KEEP(r, "Authorization: Bearer %s", token) : NULL;
-    r->options.user = user != NULL && token == NULL ? KEEP(r, "%s", user) : NULL;
-    r->options.password = KEEP(r, "%s", password != NULL ? password : "");
-    return NULL;
+    r->bearer = token != nullptr ? KEEP(r, "Authorization: Bearer %s", token) : nullptr;
+    r->options.user = user != nullptr && token == nullptr ? KEEP(r, "%s", user) : nullptr;
+    r->options.password = KEEP(r, "%s", password != nullptr ? password : "");
+    return nullptr;
 }
 
 static const char *trusted_read(struct sr_remote *r, const struct settings *s)
 {
-    bool own = !r->options.inherits_tls || prefixed(s, "ssl.truststore.location") != NULL;
+    bool own = !r->options.inherits_tls || prefixed(s, "ssl.truststore.location") != nullptr;
     const char *(*find)(const struct settings *, const char *) = own ? prefixed : either;
     const char *path = find(s, "ssl.truststore.location");
     const char *text = find(s, "ssl.truststore.certificates");
     const char *error =
         tls_pack_authorities(text, path, find(s, "ssl.truststore.password"), &r->trusted_fd);
-    return error == NULL ? NULL
-                         : KEEP(r, "cannot read %s: %s",
-                                text != NULL ? "the registry's certificates" : path, error);
+    return error == nullptr ? nullptr
+                            : KEEP(r, "cannot read %s: %s",
+                                   text != nullptr ? "the registry's certificates" : path, error);
 }
 
 static const char *identity_read(struct sr_remote *r, const struct settings *s)
 {
-    bool own = !r->options.inherits_tls || prefixed(s, "ssl.keystore.location") != NULL;
+    bool own = !r->options.inherits_tls || prefixed(s, "ssl.keystore.location") != nullptr;
     const char *(*find)(const struct settings *, const char *) = own ? prefixed : setting;
     const char *path = find(s, "ssl.keystore.location"), *key_path = find(s, "ssl.key.location");
     const char *password = find(s, "ssl.key.password"), *error;
     struct buffer chain = {0}, key = {0};
     struct tls_pack pack = {0};
-    if (path == NULL)
-        return NULL;
-    if (key_path == NULL)
+    if (path == nullptr)
+        return nullptr;
+    if (key_path == nullptr)
         error = tls_pack_from_file(&pack, path, find(s, "ssl.keystore.password"), password);
-    else if ((error = text_file_read(key_path, &key)) != NULL)
+    else if ((error = text_file_read(key_path, &key)) != nullptr)
         path = key_path;
-    else if ((error = text_file_read(path, &chain)) == NULL)
+    else if ((error = text_file_read(path, &chain)) == nullptr)
         error = tls_pack_from_text(&pack, (char *)chain.data, (char *)key.data, password);
-    if (error == NULL)
-        error = pack.key != NULL ? tls_pack_to_memory(&pack, &r->identity_fd) : "it has no key";
+    if (error == nullptr)
+        error = pack.key != nullptr ? tls_pack_to_memory(&pack, &r->identity_fd) : "it has no key";
     tls_pack_deinit(&pack);
     buffer_deinit(&chain);
     text_wipe(&key);
-    return error != NULL ? KEEP(r, "cannot read %s: %s", path, error) : NULL;
+    return error != nullptr ? KEEP(r, "cannot read %s: %s", path, error) : nullptr;
 }
 
 static const char *web_open(struct sr_remote *r)
 {
     const char *why;
     struct web_settings settings = {
-        .trusted = r->trusted_fd >= 0 ? KEEP(r, "/proc/self/fd/%d", r->trusted_fd) : NULL,
-        .identity = r->identity_fd >= 0 ? KEEP(r, "/proc/self/fd/%d", r->identity_fd) : NULL,
+        .trusted = r->trusted_fd >= 0 ? KEEP(r, "/proc/self/fd/%d", r->trusted_fd) : nullptr,
+        .identity = r->identity_fd >= 0 ? KEEP(r, "/proc/self/fd/%d", r->identity_fd) : nullptr,
         .trust_advice = "a private CA belongs in " PREFIX "ssl.truststore.location",
         .stopped = r->options.stopped,
         .keeps_connections = true};
     r->web = web_new(&settings, &why);
-    return r->web == NULL ? KEEP(r, "libcurl cannot be loaded: %s; " WEB_INSTALL, why) : NULL;
+    return r->web == nullptr ? KEEP(r, "libcurl cannot be loaded: %s; " WEB_INSTALL, why) : nullptr;
 }
 
 struct sr_remote *sr_remote_new(const struct settings *s, struct sr_remote_options options,
@@ -173,20 +173,20 @@ struct sr_remote *sr_remote_new(const struct settings *s, struct sr_remote_optio
     r->options = options;
     r->trusted_fd = r->identity_fd = -1;
     const char *error = places_read(r, s);
-    if (error == NULL)
+    if (error == nullptr)
         error = login_read(r, s);
-    if (error == NULL && r->has_tls && (error = trusted_read(r, s)) == NULL)
+    if (error == nullptr && r->has_tls && (error = trusted_read(r, s)) == nullptr)
         error = identity_read(r, s);
-    if (error == NULL && (error = web_open(r)) == NULL)
+    if (error == nullptr && (error = web_open(r)) == nullptr)
         return r;
     buffer_printf(why, "%s", error);
     sr_remote_free(r);
-    return NULL;
+    return nullptr;
 }
 
 void sr_remote_free(struct sr_remote *r)
 {
-    if (r == NULL)
+    if (r == nullptr)
         return;
     web_free(r->web);
     if (r->trusted_fd >= 0)
@@ -239,7 +239,7 @@ static int ask(void *arg, const struct sr_request *request, struct buffer *answe
             continue;
         if (a.lasting || rounds > r->options.retries)
             return a.status;
-        poll(NULL, 0, PAUSE_MS * rounds);
+        poll(nullptr, 0, PAUSE_MS * rounds);
     }
 }
 

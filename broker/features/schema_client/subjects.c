@@ -13,8 +13,8 @@ struct slice sr_context_of(struct slice subject)
 {
     const uint8_t *end = subject.size > 2 && memcmp(subject.data, ":.", 2) == 0
                              ? memchr(subject.data + 2, ':', subject.size - 2)
-                             : NULL;
-    return end != NULL ? slice_of(subject.data, (size_t)(end + 1 - subject.data)) : SLICE("");
+                             : nullptr;
+    return end != nullptr ? slice_of(subject.data, (size_t)(end + 1 - subject.data)) : SLICE("");
 }
 
 struct slice sr_referred(struct arena *arena, struct slice from, const struct sr_reference *r)
@@ -33,7 +33,7 @@ struct slice sr_referred(struct arena *arena, struct slice from, const struct sr
 static const struct json *filled(const struct json *map, const char *key)
 {
     const struct json *value = json_get(map, key);
-    return value != NULL && value->first != NULL ? value : NULL;
+    return value != nullptr && value->first != nullptr ? value : nullptr;
 }
 
 bool sr_version_read(struct arena *arena, const struct json *map, struct sr_version *out)
@@ -48,15 +48,15 @@ bool sr_version_read(struct arena *arena, const struct json *map, struct sr_vers
     if (slice_is_null(out->text))
         return false;
     const struct json *time = json_get(map, "ts");
-    if (time == NULL || !slice_to_number(time->text, 1, INT64_MAX, &out->time_ms))
+    if (time == nullptr || !slice_to_number(time->text, 1, INT64_MAX, &out->time_ms))
         out->time_ms = 0;
     out->metadata = filled(map, "metadata");
     out->rules = filled(map, "ruleSet");
     const struct json *list = filled(map, "references");
-    if (list == NULL)
+    if (list == nullptr)
         return true;
     out->references = arena_need(arena, json_count(list) * sizeof(*out->references));
-    for (const struct json *item = list->first; item != NULL; item = item->next) {
+    for (const struct json *item = list->first; item != nullptr; item = item->next) {
         struct sr_reference r = {sr_text(item, "name"), sr_text(item, "subject"),
                                  sr_number(item, "version")};
         if (slice_is_null(r.name) || r.subject.size == 0)
@@ -95,11 +95,11 @@ void sr_version_write(const struct sr_version *v, struct buffer *out)
         json_key_number(out, "ts", v->time_ms);
     json_key_text(out, "schemaType", v->type);
     sr_references_write(v, out);
-    if (v->metadata != NULL) {
+    if (v->metadata != nullptr) {
         json_key(out, "metadata");
         json_write(out, v->metadata, false);
     }
-    if (v->rules != NULL) {
+    if (v->rules != nullptr) {
         json_key(out, "ruleSet");
         json_write(out, v->rules, false);
     }
@@ -123,7 +123,8 @@ static bool version_at(struct sr_session *s, const char *path, struct sr_version
 {
     const struct json *answer = sr_get(s, JSON_MAP, path);
     return sr_version_read(s->arena, answer, out) ||
-           (answer != NULL && sr_fail(s, SR_UNUSABLE, "The answer to %s is not a schema.", path));
+           (answer != nullptr &&
+            sr_fail(s, SR_UNUSABLE, "The answer to %s is not a schema.", path));
 }
 
 bool sr_version_get(struct sr_session *s, struct slice subject, int32_t version, bool deleted,
@@ -168,9 +169,9 @@ static bool names_add(struct sr_session *s, struct slice prefix, bool deleted, s
             sr_get(s, JSON_LIST,
                    sr_path(s, before, prefix, "%cdeleted=%s&offset=%zu",
                            prefix.size > 0 ? '&' : '?', deleted ? "true" : "false", offset));
-        if (list == NULL)
+        if (list == nullptr)
             return false;
-        for (struct json *item = list->first; item != NULL; item = item->next, offset++) {
+        for (struct json *item = list->first; item != nullptr; item = item->next, offset++) {
             if (item->kind != JSON_STRING)
                 return sr_fail(s, SR_UNUSABLE, "The list of subjects has another form.");
             map_put(names, item->text, &item->text);
@@ -184,9 +185,9 @@ static bool names_add(struct sr_session *s, struct slice prefix, bool deleted, s
 static bool contexts_add(struct sr_session *s, bool deleted, struct map *names)
 {
     const struct json *list = sr_get(s, JSON_LIST, "/contexts");
-    if (list == NULL)
+    if (list == nullptr)
         return !sr_is_passing(s->status); /* not every registry has them */
-    for (const struct json *item = list->first; item != NULL; item = item->next)
+    for (const struct json *item = list->first; item != nullptr; item = item->next)
         if (item->text.size > 1 &&
             !names_add(s, arena_printf(s->arena, ":" SLICE_FMT ":", SLICE_ARG(item->text)), deleted,
                        names))
@@ -202,7 +203,7 @@ static int by_name(const void *a, const void *b)
 struct slice *sr_subjects(struct sr_session *s, bool deleted, size_t *count)
 {
     struct map names = {0};
-    struct slice *all = NULL;
+    struct slice *all = nullptr;
     *count = 0;
     if (names_add(s, SLICE(""), deleted, &names) && contexts_add(s, deleted, &names)) {
         all = arena_need(s->arena, (names.count + 1) * sizeof(*all));
@@ -225,14 +226,14 @@ int32_t *sr_versions(struct sr_session *s, struct slice subject, bool deleted, s
         sr_get(s, JSON_LIST,
                sr_path(s, "/subjects/", subject, "/versions%s", deleted ? "?deleted=true" : ""));
     *count = 0;
-    if (list == NULL)
-        return NULL;
+    if (list == nullptr)
+        return nullptr;
     int32_t *all = arena_need(s->arena, (json_count(list) + 1) * sizeof(*all)), *to = all;
-    for (const struct json *item = list->first; item != NULL; item = item->next) {
+    for (const struct json *item = list->first; item != nullptr; item = item->next) {
         int64_t number;
         if (!slice_to_number(item->text, 0, INT32_MAX, &number)) {
             sr_fail(s, SR_UNUSABLE, "The list of versions has another form.");
-            return NULL;
+            return nullptr;
         }
         *to++ = (int32_t)number;
     }
@@ -281,13 +282,13 @@ static bool imports_add(struct sr_session *s, const struct sr_version *v, int de
 
 struct schema *sr_parse(struct sr_session *s, const struct sr_version *v)
 {
-    struct schema *parsed = NULL;
+    struct schema *parsed = nullptr;
     struct fetched_schema all = {0};
     struct buffer why = {0};
     if (!schema_type_read(v->type, &all.imports.type))
         sr_fail(s, SR_UNUSABLE, "The type " SLICE_FMT " is not known.", SLICE_ARG(v->type));
     else if (imports_add(s, v, 0, &all) &&
-             (parsed = imports_parse(&all.imports, v->text, true, &why)) == NULL)
+             (parsed = imports_parse(&all.imports, v->text, true, &why)) == nullptr)
         sr_fail(s, SR_UNUSABLE, SLICE_FMT, SLICE_ARG(buffer_slice(&why)));
     buffer_deinit(&why);
     imports_deinit(&all.imports);

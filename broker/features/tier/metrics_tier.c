@@ -53,8 +53,8 @@ static bool row_read(const struct services *from, struct row *row)
         f[LAG_SECONDS] = MAX(f[LAG_SECONDS], p.lag_ms / 1000);
         f[DUE_BYTES] += p.undeleted_bytes;
         f[DUE_OBJECTS] += p.undeleted_objects;
-        f[SIZE] += head != NULL ? head->bytes : 0;
-        f[OBJECTS] += head != NULL ? head->objects : 0;
+        f[SIZE] += head != nullptr ? head->bytes : 0;
+        f[OBJECTS] += head != nullptr ? head->objects : 0;
         f[FAILING] += p.failing;
     }
     return any;
@@ -64,7 +64,7 @@ static void topics_print(const struct services *from, struct exposition *e)
 {
     VEC(struct row) rows = {0};
     struct image *img = quorum_image(from->quorum);
-    for (int32_t i = 0; img != NULL && i < img->topics_count; i++) {
+    for (int32_t i = 0; img != nullptr && i < img->topics_count; i++) {
         struct row row = {.topic = img->topics[i]};
         if (image_topic_is_tiered(img, row.topic) && row_read(from, &row))
             vec_push(&rows, row);
@@ -79,7 +79,7 @@ static void topics_print(const struct services *from, struct exposition *e)
         }
     }
     const char *key = config_text(from->config, CONFIG_TIER_RESTORE_KEY);
-    if (img != NULL && key != NULL && *key != '\0' && !image_tier_is_read_only(img))
+    if (img != nullptr && key != nullptr && *key != '\0' && !image_tier_is_read_only(img))
         metric_one(e, "millrace_tier_restore_point_age_seconds", "gauge",
                    "Age of the newest restore point in the store; since 1970 if there is none.",
                    (double)MAX(clock_wall_ms() - image_tier_point_ms(img), (int64_t)0) / 1000);

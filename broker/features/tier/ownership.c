@@ -130,7 +130,7 @@ static bool store_is_used(const struct image *img)
 static int replace_store(struct chore *c, struct slice id)
 {
     const char *named = config_text(c->t->parts.config, CONFIG_STORE_REPLACES);
-    if (named != NULL && slice_equals_text(id, named))
+    if (named != nullptr && slice_equals_text(id, named))
         return propose_store(c);
     snprintf(c->outcome.reason, sizeof(c->outcome.reason),
              "remote.storage.url does not name the cluster's store, or that is not mounted. No "
@@ -212,7 +212,7 @@ static bool is_deleted(void *arg, struct uuid topic_id)
         c->found++;
         return false;
     }
-    return image_find_topic_by_id(c->img, topic_id) == NULL &&
+    return image_find_topic_by_id(c->img, topic_id) == nullptr &&
            quorum_each_removal(c->t->parts.quorum, -1, removal_found, &s) == 0 && s.deleted;
 }
 
@@ -277,14 +277,14 @@ static void note_lost(struct tiers *t, const struct image *before, const struct 
 {
     struct image_diff diff = image_diff_begin(before, img, false);
     while (before != img && image_diff_next(&diff)) {
-        if (diff.after != NULL || (diff.before->partitions[0].tier == NULL &&
-                                   !image_topic_is_tiered(before, diff.before)))
+        if (diff.after != nullptr || (diff.before->partitions[0].tier == nullptr &&
+                                      !image_topic_is_tiered(before, diff.before)))
             continue;
         lost_add(t, diff.before->id, now_ms);
     }
     int count = 0;
     const struct deleted_topic *kept =
-        before != NULL && before != img ? image_deleted_topics(before, &count) : NULL;
+        before != nullptr && before != img ? image_deleted_topics(before, &count) : nullptr;
     FOR_EACH (row, kept, count)
         if (row->tiered && !image_keeps_topic(img, row->id))
             lost_add(t, row->id, now_ms);
@@ -298,7 +298,7 @@ void ownership_tend(struct tiers *t, const struct image *before, const struct im
     bool in_charge = img->slots[0].node_id == t->parts.self->id && !image_tier_is_read_only(img);
     /* Only an image with this process's registration has all counts of the earlier ones. */
     const struct image_broker *own = image_find_broker(img, t->parts.self->id);
-    if (named && (own == NULL || !uuid_equal(own->incarnation, t->parts.self->incarnation)))
+    if (named && (own == nullptr || !uuid_equal(own->incarnation, t->parts.self->incarnation)))
         return;
     mutex_lock(&t->lock);
     if (named && !slice_equals_text(image_tier_store(img), t->checked_id)) {

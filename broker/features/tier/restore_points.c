@@ -54,7 +54,7 @@ static int scratch_open(struct restore_points *p, struct fs_file *out)
 {
     snprintf(p->scratch, sizeof(p->scratch), "%s/restore-point.upload", tiers_log_dir(p->t));
     unlink(p->scratch);
-    int err = fs_real.open(NULL, p->scratch, FS_CREATE_NEW, out);
+    int err = fs_real.open(nullptr, p->scratch, FS_CREATE_NEW, out);
     unlink(p->scratch);
     return err != 0 ? fail(p, err, p->scratch) : 0;
 }
@@ -90,8 +90,8 @@ static int tail_add_topic(struct restore_points *p, const struct image_topic *to
         const struct image_partition *part = &topic->partitions[i];
         struct replica *r = part->leader == t->parts.self->id
                                 ? replicas_find(t->parts.replicas, topic->id, i)
-                                : NULL;
-        if (r == NULL)
+                                : nullptr;
+        if (r == nullptr)
             continue;
         err = tails_add(&p->tails, &t->hands, r, part->leader_epoch);
         replica_unref(r);
@@ -147,7 +147,7 @@ static int tail_write(struct restore_points *p, const struct image *img)
         err = tails_send(&p->tails, &p->t->hands, p->options.prefix, &p->outcome);
     p->has_asked = p->has_asked || p->tails.has_news;
     p->credit_bytes -= p->tails.object.bytes;
-    fs_real.close(NULL, file);
+    fs_real.close(nullptr, file);
     return err;
 }
 
@@ -189,14 +189,14 @@ static void piece_seen(void *arg, const struct restore_object *tail, const struc
 {
     struct restore_points *p = arg;
     const struct point_log *log = map_find(&p->uncovered, MAP_KEY(piece->key));
-    if (log != NULL && restore_piece_covers(tail, piece, p->object.index, log->leader_epoch))
+    if (log != nullptr && restore_piece_covers(tail, piece, p->object.index, log->leader_epoch))
         map_remove(&p->uncovered, MAP_KEY(piece->key));
 }
 
 static int metadata_put(struct restore_points *p)
 {
     struct fs_file plain, sealed;
-    int err = fs_real.open(NULL, p->path, FS_READ, &plain);
+    int err = fs_real.open(nullptr, p->path, FS_READ, &plain);
     if (err != 0)
         return fail(p, err, p->path);
     if ((err = scratch_open(p, &sealed)) == 0) {
@@ -206,9 +206,9 @@ static int metadata_put(struct restore_points *p)
         err = size < 0 ? fail(p, (int)size, p->scratch)
                        : restore_points_put(&p->t->hands, p->options.prefix, &p->object, parts,
                                             &p->outcome);
-        fs_real.close(NULL, sealed);
+        fs_real.close(nullptr, sealed);
     }
-    fs_real.close(NULL, plain);
+    fs_real.close(nullptr, plain);
     return err;
 }
 
@@ -333,7 +333,7 @@ static void points_run(void *arg)
         bool may = t->verified && (t->failures == 0 || clock_monotonic_ms() >= t->retry_ms);
         mutex_unlock(&t->lock);
         hurries = false;
-        if (img != NULL && may && !image_tier_is_read_only(img)) {
+        if (img != nullptr && may && !image_tier_is_read_only(img)) {
             p->options = tiers_options(t, img);
             p->owner = restore_points_owner(image_tier_store(img));
             p->outcome = (struct tier_outcome){0};
@@ -350,7 +350,7 @@ static void points_run(void *arg)
 int restore_points_check(const struct config *c)
 {
     const char *secret = config_text(c, CONFIG_TIER_RESTORE_KEY);
-    if (secret != NULL && *secret != '\0' && strlen(secret) < SEAL_SECRET_MIN)
+    if (secret != nullptr && *secret != '\0' && strlen(secret) < SEAL_SECRET_MIN)
         return config_refuse(c, CONFIG_TIER_RESTORE_KEY, "at least 16 characters");
     return 0;
 }
@@ -360,8 +360,8 @@ int restore_points_start(struct tiers *t, struct restore_points **out)
     const struct config *c = t->parts.config;
     const char *secret = config_text(c, CONFIG_TIER_RESTORE_KEY);
     char dir[FS_PATH_MAX - 32];
-    *out = NULL;
-    if (secret == NULL || *secret == '\0')
+    *out = nullptr;
+    if (secret == nullptr || *secret == '\0')
         return 0;
     if (restore_points_check(c) < 0)
         return -EINVAL;
@@ -385,10 +385,10 @@ int restore_points_start(struct tiers *t, struct restore_points **out)
 
 void restore_points_stop(struct restore_points *p)
 {
-    if (p == NULL)
+    if (p == nullptr)
         return;
     rest_end(&p->rest);
-    pthread_join(p->thread, NULL);
+    pthread_join(p->thread, nullptr);
     metadata_drop(p);
     tails_deinit(&p->tails);
     rest_deinit(&p->rest);

@@ -55,10 +55,10 @@ static void run_end(const struct run *run, const struct replica *r,
     if (run->task == TIER_READ_BACK && outcome->err != -ESTALE)
         slot->read_failed = failed;
     bool tell = counts && tiers_note(t, outcome) &&
-                (slot->failure == NULL || strcmp(slot->failure, outcome->reason) != 0);
+                (slot->failure == nullptr || strcmp(slot->failure, outcome->reason) != 0);
     if (outcome->err != -ESTALE && counts) {
         free(slot->failure);
-        slot->failure = failed ? mem_strdup(outcome->reason) : NULL;
+        slot->failure = failed ? mem_strdup(outcome->reason) : nullptr;
     }
     if (run->task == TIER_SWEEP)
         slot->garbage.sweep_failed = failed;
@@ -79,7 +79,7 @@ static void run_job(void *arg)
     struct slot *slot = run->slot;
     struct tier_outcome outcome = {.err = -ESTALE};
     struct replica *r = replicas_find(t->parts.replicas, slot->key.topic_id, slot->key.index);
-    if (r != NULL && !atomic_load(&t->stopping))
+    if (r != nullptr && !atomic_load(&t->stopping))
         outcome = tier_run(run->task, &slot->work, r, &run->options, &t->hands);
     run_end(run, r, &outcome);
     replica_unref(r);
@@ -92,7 +92,7 @@ static struct slot *slot_take(struct tiers *t, struct slot_key key)
 {
     mutex_lock(&t->lock);
     struct slot *slot = map_find(&t->slots, MAP_KEY(key));
-    if (slot == NULL) {
+    if (slot == nullptr) {
         slot = mem_zalloc(sizeof(*slot));
         slot->key = key;
         map_put(&t->slots, MAP_KEY(key), slot);
@@ -100,17 +100,17 @@ static struct slot *slot_take(struct tiers *t, struct slot_key key)
     slot->seen = true;
     bool busy = slot->busy;
     mutex_unlock(&t->lock);
-    return busy ? NULL : slot;
+    return busy ? nullptr : slot;
 }
 
 /* Its replica is gone. NULL is allowed. */
 static void slot_rest(struct tiers *t, struct slot *slot)
 {
-    if (slot == NULL)
+    if (slot == nullptr)
         return;
     tier_work_deinit(&slot->work);
     mutex_lock(&t->lock);
-    t->compacting = t->compacting == slot ? NULL : t->compacting;
+    t->compacting = t->compacting == slot ? nullptr : t->compacting;
     mutex_unlock(&t->lock);
 }
 
@@ -118,14 +118,14 @@ static void ask(struct run run, struct slot_key key, bool store_works, struct ru
 {
     struct tiers *t = run.t;
     struct slot *slot = run.slot = slot_take(t, key);
-    struct replica *r = slot ? replicas_find(t->parts.replicas, key.topic_id, key.index) : NULL;
-    if (r == NULL) {
+    struct replica *r = slot ? replicas_find(t->parts.replicas, key.topic_id, key.index) : nullptr;
+    if (r == nullptr) {
         slot_rest(t, slot);
         return;
     }
     mutex_lock(&r->lock);
-    bool leads = r->partition != NULL && partition_role(r->partition) == PARTITION_LEADER;
-    if (r->partition != NULL) {
+    bool leads = r->partition != nullptr && partition_role(r->partition) == PARTITION_LEADER;
+    if (r->partition != nullptr) {
         run.task = tier_next_task(&slot->work, r->partition, &run.options, clock_monotonic_ms(),
                                   store_works);
         garbage_see(&slot->garbage, &slot->work, r->partition);
@@ -135,8 +135,8 @@ static void ask(struct run run, struct slot_key key, bool store_works, struct ru
     mutex_unlock(&r->lock);
     replica_unref(r);
     mutex_lock(&t->lock);
-    if (t->compacting == slot && slot->work.round == NULL)
-        t->compacting = NULL;
+    if (t->compacting == slot && slot->work.round == nullptr)
+        t->compacting = nullptr;
     slot->leads = leads;
     slot->overdue = slot->work.upload_due;
     slot->lag_bytes = slot->work.waiting_bytes;
@@ -167,7 +167,7 @@ static void begin(const struct run *run)
     bool compacts = run->task == TIER_COMPACT;
     bool begins = run->slot->busy =
         may_begin(t, run->task) &&
-        (!compacts || t->compacting == NULL || t->compacting == run->slot);
+        (!compacts || t->compacting == nullptr || t->compacting == run->slot);
     t->compacting = begins && compacts ? run->slot : t->compacting;
     t->store_jobs += begins && run->task != TIER_RETENTION;
     mutex_unlock(&t->lock);
@@ -180,7 +180,7 @@ static void begin(const struct run *run)
 
 static void slot_free(struct tiers *t, struct slot *slot)
 {
-    t->compacting = t->compacting == slot ? NULL : t->compacting;
+    t->compacting = t->compacting == slot ? nullptr : t->compacting;
     tier_work_deinit(&slot->work);
     free(slot->failure);
     free(slot);
@@ -214,7 +214,7 @@ void schedule_jobs(struct tiers *t, const struct image *img)
         bool tiered = image_topic_is_tiered(img, *topic);
         for (int32_t i = 0; i < (*topic)->partitions_count; i++) {
             const struct image_partition *p = &(*topic)->partitions[i];
-            if ((tiered || p->tier != NULL) &&
+            if ((tiered || p->tier != nullptr) &&
                 ids_contain(p->replicas, p->replicas_count, t->parts.self->id))
                 ask(run, (struct slot_key){(*topic)->id, i}, store_works, &runs);
         }
@@ -238,18 +238,18 @@ bool tiers_partition(struct tiers *t, struct uuid topic_id, int32_t index,
 {
     struct slot_key key = {topic_id, index};
     *out = (struct tiers_partition){0};
-    if (t == NULL)
+    if (t == nullptr)
         return false;
     mutex_lock(&t->lock);
     const struct slot *slot = map_find(&t->slots, MAP_KEY(key));
-    bool leads = slot != NULL && slot->leads;
+    bool leads = slot != nullptr && slot->leads;
     if (leads) {
         out->lag_bytes = slot->lag_bytes;
         out->lag_ms = slot->lag_bytes > 0 ? clock_monotonic_ms() - slot->lag_since_ms : 0;
         out->overdue = slot->overdue;
         out->undeleted_bytes = slot->undeleted.bytes;
         out->undeleted_objects = slot->undeleted.objects;
-        out->failing = slot->failure != NULL;
+        out->failing = slot->failure != nullptr;
         snprintf(out->reason, sizeof(out->reason), "%s", out->failing ? slot->failure : "");
     }
     mutex_unlock(&t->lock);

@@ -109,7 +109,7 @@ void tiers_raise_start(struct quorum *quorum, struct replica *r, int64_t offset,
                                                                .leader_epoch = view.leader_epoch,
                                                                .version = TIER_RAISE_START,
                                                                .start_offset = offset});
-    quorum_submit(quorum, &command, timeout_ms, NULL, NULL);
+    quorum_submit(quorum, &command, timeout_ms, nullptr, nullptr);
 }
 
 static struct tier_cleaner cleaner_of(const struct tiers *t, const struct image *img)
@@ -140,7 +140,7 @@ struct tier_options tiers_options(struct tiers *t, const struct image *img)
                                    .sweep_ms = config_number(c, CONFIG_TIER_SWEEP_MS),
                                    .fanout = TIER_FANOUT,
                                    .uploads_max = limited ? 1 : TIER_UPLOADS_MAX};
-    options.point = secret != NULL && *secret != '\0' ? image_tier_point_ms(img) : -1;
+    options.point = secret != nullptr && *secret != '\0' ? image_tier_point_ms(img) : -1;
     options.may_replace = level_of(img) >= LEVEL_TIER_HOLDS;
     options.reads_footers_only = config_number(c, CONFIG_TIER_READ_ALL) == 0;
     options.cleaner = cleaner_of(t, img);
@@ -179,7 +179,7 @@ bool tiers_note(struct tiers *t, const struct tier_outcome *outcome)
 bool tiers_status(struct tiers *t, struct tiers_status *out)
 {
     *out = (struct tiers_status){.failing_ms = -1, .reads_failing_ms = -1};
-    if (t == NULL)
+    if (t == nullptr)
         return false;
     int64_t now_ms = clock_monotonic_ms();
     out->cache = tier_cache_counts(t->reader.cache);
@@ -201,7 +201,8 @@ static bool tiers_is_awaited(void *t, const struct image *img)
 {
     struct tiers_status status;
     return tiers_status(t, &status) && status.failing_ms < 0 &&
-           (img == NULL || (level_of(img) >= LEVEL_TIERS && slice_is_null(image_tier_store(img))));
+           (img == nullptr ||
+            (level_of(img) >= LEVEL_TIERS && slice_is_null(image_tier_store(img))));
 }
 
 /* --- The cache --- */
@@ -282,20 +283,20 @@ static void rates_apply(struct tiers *t, const struct image *img)
 
 static bool topic_is_gone(void *img, struct uuid topic_id)
 {
-    return image_find_topic_by_id(img, topic_id) == NULL;
+    return image_find_topic_by_id(img, topic_id) == nullptr;
 }
 
 static void tiers_run(void *arg)
 {
     struct tiers *t = arg;
-    struct image *before = NULL;
+    struct image *before = nullptr;
     int64_t tended_ms = 0;
     int64_t wait_ms = MIN(config_number(t->parts.config, CONFIG_TIER_TASK_MS), (int64_t)INT32_MAX);
     while (!rest_for(&t->rest, wait_ms)) {
         int64_t began_us = clock_monotonic_us();
         atomic_store(&t->woken, false);
         struct image *img = wiring_image(t->parts.wiring);
-        if (img != NULL && level_of(img) >= LEVEL_TIERS) {
+        if (img != nullptr && level_of(img) >= LEVEL_TIERS) {
             rates_apply(t, img);
             ownership_tend(t, before, img);
             schedule_jobs(t, img);
@@ -371,9 +372,9 @@ static void tiers_stop(void *state)
     atomic_store(&t->stopping, true);
     t->host.stop(t->host.store.arg);
     rest_end(&t->rest);
-    pthread_join(t->thread, NULL);
+    pthread_join(t->thread, nullptr);
     restore_points_stop(t->points);
-    t->points = NULL;
+    t->points = nullptr;
     work_queue_stop(t->workers);
 }
 
@@ -381,7 +382,7 @@ static void tiers_free(void *state)
 {
     struct tiers *t = state;
     t->host.free(t->host.store.arg);
-    replicas_set_tier(t->parts.replicas, NULL);
+    replicas_set_tier(t->parts.replicas, nullptr);
     tier_cache_free(t->reader.cache);
     schedule_deinit(t);
     vec_deinit(&t->lost);

@@ -56,7 +56,7 @@ static enum error_code check_limits(const struct check *k, const char *unit)
 static enum error_code check_switching_on(const struct check *k)
 {
     if (config_number(k->config, CONFIG_TIER) == 0 ||
-        config_text(k->config, CONFIG_STORE_URL) == NULL)
+        config_text(k->config, CONFIG_STORE_URL) == nullptr)
         return refuse(k, "Tiered storage is switched off: the brokers need "
                          "remote.log.storage.system.enable=true and remote.storage.url");
     if (level_of(k->img) < LEVEL_TIERS)
@@ -91,7 +91,7 @@ static enum error_code check_switching_off(const struct check *k)
 static enum error_code check(const struct check *k, const struct image_topic *before)
 {
     bool was_asked =
-        before != NULL && topic_config_is_true(image_topic_config(before, TIER_ENABLE));
+        before != nullptr && topic_config_is_true(image_topic_config(before, TIER_ENABLE));
     bool was_on = was_asked && image_topic_is_tiered(k->img, before);
     if (number(k, "remote.storage.enable", "") == 0)
         return was_on ? check_switching_off(k) : ERR_NONE;

@@ -43,7 +43,7 @@ static void lacking_tell(struct why *w, const struct image_topic *topic, int32_t
     const struct image_partition *p = &topic->partitions[index];
     FOR_EACH (id, p->replicas, p->replicas_count) {
         const struct node_facts_replica *r = why_replica(w, topic, index, *id);
-        if (r == NULL)
+        if (r == nullptr)
             why_more(w, " Broker %d is away.", *id);
         else if (r->local_start > p->tier->start_offset)
             why_more(w, " The disk of broker %d%s begins at offset %lld.", *id,
@@ -80,9 +80,9 @@ bool why_tier(struct why *w, const struct why_span *s)
     for (int32_t i = s->first; i < s->end; i++) {
         const struct image_partition *p = &s->topic->partitions[i];
         const struct node_facts_replica *r = why_replica(w, s->topic, i, p->leader);
-        stored += p->tier != NULL ? p->tier->bytes : 0;
-        unsent += r != NULL ? r->unsent_bytes : 0;
-        if (r != NULL && r->store_fails && failing++ == 0)
+        stored += p->tier != nullptr ? p->tier->bytes : 0;
+        unsent += r != nullptr ? r->unsent_bytes : 0;
+        if (r != nullptr && r->store_fails && failing++ == 0)
             broker = p->leader;
     }
     why_say(w, WHY_FACT, "It is tiered. The store has %lld bytes, and %lld are not uploaded.",

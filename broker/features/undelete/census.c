@@ -54,11 +54,11 @@ void census_answer(struct request *req, const struct deleted_replicas_request *i
                    struct deleted_replicas_response *out)
 {
     struct image *img = wiring_image(req->parts->wiring);
-    out->topics_count = img != NULL ? MAX(in->topics_count, 0) : 0;
+    out->topics_count = img != nullptr ? MAX(in->topics_count, 0) : 0;
     out->topics = deleted_replicas_topic_result_array(&req->arena, out->topics_count);
     for (int32_t i = 0; i < out->topics_count; i++) {
         const struct deleted_topic *row = image_find_deleted(img, in->topics[i].topic_id);
-        if (row != NULL && row->deleted_index == in->topics[i].deleted_index)
+        if (row != nullptr && row->deleted_index == in->topics[i].deleted_index)
             topic_answer(req, &deleted_content_decode(row, &req->arena)->topic, &out->topics[i]);
     }
     image_unref(img);
@@ -69,10 +69,10 @@ void census_answer(struct request *req, const struct deleted_replicas_request *i
 static void replica_note(struct counted_topic *t, int32_t node_id,
                          const struct deleted_replicas_replica *in, struct arena *arena)
 {
-    if (image_find_partition(t->topic, in->partition) == NULL)
+    if (image_find_partition(t->topic, in->partition) == nullptr)
         return;
     struct image_partition *p = &t->topic->partitions[in->partition];
-    if (p->reports == NULL)
+    if (p->reports == nullptr)
         p->reports = arena_need(arena, (size_t)p->replicas_count * sizeof(*p->reports));
     char *text = slice_to_text(in->report);
     const char *at = text;

@@ -50,7 +50,7 @@ static int64_t retention_ms(const struct config *c, const struct image *img)
     bool unset = slice_is_null(config_set_text(c, name)) &&
                  slice_is_null(image_cluster_config(img, slice_from_text(name))) &&
                  slice_is_null(image_broker_config(img, node.node_id, slice_from_text(name)));
-    return unset ? topic_config_number(img, NULL, "file.delete.delay.ms", &node)
+    return unset ? topic_config_number(img, nullptr, "file.delete.delay.ms", &node)
                  : node_setting_number(c, img, CONFIG_DELETED_RETENTION_MS);
 }
 
@@ -113,7 +113,7 @@ static void give_up(struct purger *p, int dir, int64_t bytes)
     for (size_t i = 0; i < sorted.count && bytes > 0 && !work_queue_is_stopped(p->queue); i++) {
         const struct deleted_topic *row = &sorted.items[i];
         struct image *now = quorum_image(p->parts.quorum);
-        bool still = image_find_deleted(now, row->id) != NULL;
+        bool still = image_find_deleted(now, row->id) != nullptr;
         image_unref(now);
         int64_t worth = row->tiered ? TIERED_BYTES_MIN : 1;
         int64_t freed = still ? shelf_give_up(p->parts.replicas, dir, row->id, worth) : -1;
@@ -160,10 +160,10 @@ static void turn(evutil_socket_t fd, short what, void *arg)
 static void wake(void *arg)
 {
     struct purger *p = arg;
-    if (p->timer == NULL)
+    if (p->timer == nullptr)
         p->timer = evtimer_new(p->parts.thread->base, turn, p);
-    CHECK(p->timer != NULL);
-    if (!evtimer_pending(p->timer, NULL))
+    CHECK(p->timer != nullptr);
+    if (!evtimer_pending(p->timer, nullptr))
         evtimer_add(p->timer, &TURN);
 }
 
@@ -196,7 +196,7 @@ static int purger_start(const struct services *parts, void **state)
 static void timer_end(void *arg)
 {
     struct purger *p = arg;
-    if (p->timer != NULL)
+    if (p->timer != nullptr)
         event_free(p->timer);
 }
 

@@ -17,10 +17,10 @@ static struct slice partition_problem(const struct image *img, const struct imag
     int32_t silent = -1;
     FOR_EACH (r, p->reports, p->reports_count)
         whole = whole || (r->condition == LOG_WHOLE && partition_has_member(p, r->node_id));
-    if (whole && best_log(img, topic, index, false) != NULL)
+    if (whole && best_log(img, topic, index, false) != nullptr)
         return SLICE("");
     FOR_EACH (id, p->replicas, p->replicas_count)
-        if (partition_find_report(p, *id) == NULL && image_find_broker(img, *id) != NULL &&
+        if (partition_find_report(p, *id) == nullptr && image_find_broker(img, *id) != nullptr &&
             (whole || partition_has_member(p, *id)))
             silent = *id;
     if (silent >= 0)
@@ -71,7 +71,7 @@ static const struct acl *find_gain(const struct access_rules *before,
                                    const struct access_rules *now, const struct acl *allow)
 {
     if (!is_for_reads(allow, ACL_ALLOW) || covers(now, ACL_DENY, allow))
-        return NULL;
+        return nullptr;
     if (!covers(before, ACL_ALLOW, allow))
         return allow;
     FOR_EACH (deny, before->acls, before->count) {
@@ -80,7 +80,7 @@ static const struct acl *find_gain(const struct access_rules *before,
         if (is_for_reads(deny, ACL_DENY) && !other && !covers(now, ACL_DENY, deny))
             return deny;
     }
-    return NULL;
+    return nullptr;
 }
 
 struct slice verdict_on_readers(const struct access_rules *before, const struct access_rules *now,
@@ -94,13 +94,13 @@ struct slice verdict_on_readers(const struct access_rules *before, const struct 
         return SLICE("");
     if (now->open && now->count == 0) {
         const struct acl *gain = find_gain(before, now, &everyone);
-        return gain != NULL ? arena_copy(arena, gain->principal) : SLICE("");
+        return gain != nullptr ? arena_copy(arena, gain->principal) : SLICE("");
     }
     struct map seen = {0};
     struct slice names = SLICE("");
     FOR_EACH (acl, now->acls, now->count) {
         const struct acl *gain = find_gain(before, now, acl);
-        if (gain == NULL || map_find(&seen, gain->principal) != NULL)
+        if (gain == nullptr || map_find(&seen, gain->principal) != nullptr)
             continue;
         if (seen.count < NAMED_MAX)
             names = arena_printf(arena, SLICE_FMT "%s" SLICE_FMT, SLICE_ARG(names),

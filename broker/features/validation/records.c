@@ -35,18 +35,18 @@ static bool schema_get(struct validation *v, const struct envelope *e, const str
                        const struct schema **out)
 {
     const struct parsed_schema *parsed = map_find(&v->held, MAP_KEY(s));
-    if (parsed == NULL && v->held_bytes > SCHEMA_REQUEST_MEMORY_MAX)
+    if (parsed == nullptr && v->held_bytes > SCHEMA_REQUEST_MEMORY_MAX)
         return REFUSE(v, e, ", but the request's other schemas take too much memory");
-    if (parsed == NULL && map_find(&v->unparsed, MAP_KEY(s)) == NULL &&
-        (parsed = registry_cached(v->registry, v->img, s)) != NULL)
+    if (parsed == nullptr && map_find(&v->unparsed, MAP_KEY(s)) == nullptr &&
+        (parsed = registry_cached(v->registry, v->img, s)) != nullptr)
         validation_hold(v, s, parsed);
-    if (parsed == NULL) {
+    if (parsed == nullptr) {
         map_put(&v->unparsed, MAP_KEY(s), (void *)s);
         v->is_unsure = true;
         return false;
     }
     *out = parsed->schema;
-    return *out != NULL ||
+    return *out != nullptr ||
            REFUSE(v, e, ", which cannot be parsed: " SLICE_FMT, SLICE_ARG(parsed->why));
 }
 
@@ -73,10 +73,10 @@ static bool schema_accept(struct validation *v, enum validated_part part, const 
     const struct image_schema *s =
         e->has_guid ? registry_find(v->img, e) : schemas_find(v->img, context, e->id);
     *out = (struct accepted_schema){.has_guid = e->has_guid, .id = e->id, .guid = e->guid};
-    if (s == NULL && settings->context.size > 0)
+    if (s == nullptr && settings->context.size > 0)
         return may_deny(v) &&
                REFUSE(v, e, ", which is not in the context " SLICE_FMT, SLICE_ARG(context));
-    if (s == NULL)
+    if (s == nullptr)
         return may_deny(v) &&
                REFUSE(v, e, ", which is not in this cluster's registry%s",
                       registry_is_on(v->registry) ? "" : " (see schema.registry.listener)");
@@ -90,7 +90,7 @@ static bool schema_accept(struct validation *v, enum validated_part part, const 
     const struct schema_version *version =
         registry_find_in(v->img, subject_of(v, part, out->record_name), e);
     /* A JSON Schema's title could name another context. */
-    if (version == NULL || (!e->has_guid && !slice_equal(version->context, s->context))) {
+    if (version == nullptr || (!e->has_guid && !slice_equal(version->context, s->context))) {
         /* With ACLs, the client may have no right to learn that name. */
         struct slice name = access_is_checked(v->req) ? SLICE("<record name>") : out->record_name;
         struct slice subject = subject_of(v, part, name);
@@ -147,8 +147,8 @@ static bool part_passes(struct validation *v, enum validated_part part, const st
         &check->accepted[((uint32_t)e.id + e.guid.bytes[0]) % ACCEPTED_SLOTS];
     if (!is_accepted(a, &e) && !schema_accept(v, part, &e, a))
         return false;
-    return !check->settings.checks_content || schema_decode(a->schema, e.record, NULL, &v->why) ||
-           content_refuse(v, &e);
+    return !check->settings.checks_content ||
+           schema_decode(a->schema, e.record, nullptr, &v->why) || content_refuse(v, &e);
 }
 
 /* The reason may quote any bytes of the record, and clients log it. */

@@ -23,7 +23,7 @@ static struct slice setting(const struct image_topic *topic, const char *name)
 
 static bool contains(struct slice text, const char *word)
 {
-    return text.size > 0 && memmem(text.data, text.size, word, strlen(word)) != NULL;
+    return text.size > 0 && memmem(text.data, text.size, word, strlen(word)) != nullptr;
 }
 
 static struct slice context_of(const struct image_topic *topic)

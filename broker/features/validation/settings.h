@@ -20,7 +20,7 @@ bool validation_is_switch(struct slice name, struct slice value);
 /* `topic` may be NULL. */
 static inline bool validation_is_on(const struct image_topic *topic)
 {
-    for (int i = 0; topic != NULL && i < topic->configs_count; i++)
+    for (int i = 0; topic != nullptr && i < topic->configs_count; i++)
         if (topic->configs[i].value.size == strlen("true") &&
             validation_is_switch(topic->configs[i].name, topic->configs[i].value))
             return true;

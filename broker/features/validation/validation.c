@@ -15,7 +15,7 @@ struct validation *validation_new(struct request *req)
 void validation_hold(struct validation *v, const struct image_schema *s,
                      const struct parsed_schema *parsed)
 {
-    v->held_bytes += parsed->schema != NULL ? schema_memory_bytes(parsed->schema) : 0;
+    v->held_bytes += parsed->schema != nullptr ? schema_memory_bytes(parsed->schema) : 0;
     registry_release(map_put(&v->held, MAP_KEY(s), (void *)parsed));
 }
 
@@ -31,7 +31,7 @@ static void image_forget(struct validation *v)
 
 void validation_unref(struct validation *v)
 {
-    if (v == NULL || --v->refs > 0)
+    if (v == nullptr || --v->refs > 0)
         return;
     image_forget(v);
     buffer_deinit(&v->subject);

@@ -79,7 +79,7 @@ static void doubt_set(struct patrol *p, struct place place, bool doubtful, bool 
 {
     struct doubt *doubt = map_remove(&p->doubts, MAP_KEY(place));
     /* A difference counts until all replicas were found equal. */
-    bool was = doubt != NULL && doubt->different, is = doubtful && (different || was);
+    bool was = doubt != nullptr && doubt->different, is = doubtful && (different || was);
     p->different += is - was;
     free(doubt);
     if (!doubtful)
@@ -94,7 +94,8 @@ static void conclude(struct patrol *p)
     struct image *img = quorum_image(p->parts.quorum);
     const struct image_topic *topic = image_find_topic_by_id(img, p->place.topic_id);
     bool equal = true, doubtful = false, different = false;
-    FOR_EACH (r, p->comparison.replicas.items, topic != NULL ? p->comparison.replicas.count : 0) {
+    FOR_EACH (r, p->comparison.replicas.items,
+              topic != nullptr ? p->comparison.replicas.count : 0) {
         equal = equal && r->verdict == VERDICT_EQUAL;
         /* A broker that does not scrub refuses the next time, too. */
         doubtful = doubtful || (r->verdict != VERDICT_EQUAL && r->verdict != VERDICT_REFUSED);
@@ -161,7 +162,7 @@ static void ask_all(struct patrol *p, const struct image *img) ON(NET)
         struct connection *connection = connection_get(p, r->node_id);
         if (!r->asked)
             continue;
-        if (b == NULL || b->fenced ||
+        if (b == nullptr || b->fenced ||
             !peers_connect_as_node(p->parts.peers, p->parts.thread, b, "millrace-verify",
                                    &connection->client)) {
             comparison_drop(c, r, VERDICT_DOWN);
@@ -183,9 +184,10 @@ static void begin_next(struct patrol *p, const struct image *img)
     p->place = p->due.items[--p->due.count];
     const struct image_partition *part = partition_at(img, p->place);
     comparison_init(&p->comparison, rng_system_uuid(), p->place.topic_id, p->place.index, true);
-    if (part != NULL && part->leader >= 0)
+    if (part != nullptr && part->leader >= 0)
         comparison_add(&p->comparison, part->leader, true);
-    FOR_EACH (id, part != NULL ? part->replicas : NULL, part != NULL ? part->replicas_count : 0)
+    FOR_EACH (id, part != nullptr ? part->replicas : nullptr,
+              part != nullptr ? part->replicas_count : 0)
         if (*id != part->leader)
             comparison_add(&p->comparison, *id, ids_contain(part->isr, part->isr_count, *id));
     p->comparing = true;
@@ -198,7 +200,7 @@ static void plan(struct patrol *p, const struct image *img)
     MAP_FOR_EACH (entry, &p->doubts) {
         const struct doubt *doubt = entry->value;
         const struct image_partition *part = partition_at(img, doubt->place);
-        if (all || part == NULL || part->isr_count == part->replicas_count)
+        if (all || part == nullptr || part->isr_count == part->replicas_count)
             vec_push(&p->due, doubt->place);
     }
     if (!all)
@@ -209,7 +211,7 @@ static void plan(struct patrol *p, const struct image *img)
             const struct image_partition *part = &(*topic)->partitions[i];
             struct place place = {(*topic)->id, i};
             if (part->leader == p->parts.self->id && part->replicas_count > 1 &&
-                map_find(&p->doubts, MAP_KEY(place)) == NULL)
+                map_find(&p->doubts, MAP_KEY(place)) == nullptr)
                 vec_push(&p->due, place);
         }
     }
@@ -221,7 +223,7 @@ static void on_timer(evutil_socket_t fd, short what, void *arg)
     (void)fd, (void)what;
     thread_assert(&NET);
     struct image *img = quorum_image(p->parts.quorum);
-    if (!p->comparing && p->due.count == 0 && img != NULL && level_of(img) >= COMPARISON_LEVEL) {
+    if (!p->comparing && p->due.count == 0 && img != nullptr && level_of(img) >= COMPARISON_LEVEL) {
         plan(p, img);
         p->planned = p->due.count;
         p->equal = 0;
@@ -239,7 +241,7 @@ static void begin(void *arg)
 {
     struct patrol *p = arg;
     p->timer = evtimer_new(p->parts.thread->base, on_timer, p);
-    CHECK(p->timer != NULL);
+    CHECK(p->timer != nullptr);
     wake_in(p, MIN(p->interval_ms, FIRST_MS));
 }
 
@@ -284,10 +286,10 @@ static void comparisons_print(const struct services *from, struct exposition *e)
     const struct patrol *p = from->subsystems->patrol;
     metric_one(e, "millrace_partitions_compared_total", "counter",
                "How often this broker compared the replicas of a partition.",
-               p != NULL ? (double)p->compared : 0);
+               p != nullptr ? (double)p->compared : 0);
     metric_one(e, "millrace_partitions_with_unequal_replicas", "gauge",
                "Partitions in which this broker found a replica that differs or is damaged.",
-               p != NULL ? (double)p->different : 0);
+               p != nullptr ? (double)p->different : 0);
 }
 
 const struct subsystem PATROL_SUBSYSTEM = {

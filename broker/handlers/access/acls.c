@@ -72,7 +72,7 @@ HANDLER(describe_acls)
         return;
     }
     int all = 0, count, same;
-    const struct acl *acls = req->image != NULL ? image_acls(req->image, &all) : NULL;
+    const struct acl *acls = req->image != nullptr ? image_acls(req->image, &all) : nullptr;
     int at = acl_filter_range(&f, acls, all, &count), end = at + count;
     out->resources = describe_acls_resource_array(&req->arena, count);
     for (; at < end; at += same) {
@@ -136,9 +136,9 @@ HANDLER(create_acls)
             request_refuse(req, "an ACL with an unknown element");
             return;
         }
-        const char *wrong = err == ERR_NONE ? acl_wrong(&acl) : NULL;
-        out->results[i].error_code = wrong != NULL ? ERR_INVALID_REQUEST : (int16_t)err;
-        out->results[i].error_message = wrong != NULL ? slice_from_text(wrong) : reason;
+        const char *wrong = err == ERR_NONE ? acl_wrong(&acl) : nullptr;
+        out->results[i].error_code = wrong != nullptr ? ERR_INVALID_REQUEST : (int16_t)err;
+        out->results[i].error_message = wrong != nullptr ? slice_from_text(wrong) : reason;
         if (out->results[i].error_code == ERR_NONE)
             c.acls[c.acls_count++] = acl;
     }
@@ -185,7 +185,7 @@ static bool delete_matching(struct request *req, struct deletion *d, const struc
 {
     int count, matching = 0;
     int from = acl_filter_range(f, d->acls, d->acls_count, &count);
-    const struct acl *acls = count > 0 ? d->acls + from : NULL;
+    const struct acl *acls = count > 0 ? d->acls + from : nullptr;
     d->looks += count;
     if (d->looks > LOOKS_MAX)
         return false;
@@ -231,7 +231,7 @@ HANDLER(delete_acls)
     if (err == ERR_NONE && request_catch_up(req)) /* the filters must meet the newest ACLs */
         return;
     struct deletion d = {.out = out};
-    d.acls = req->image != NULL ? image_acls(req->image, &d.acls_count) : NULL;
+    d.acls = req->image != nullptr ? image_acls(req->image, &d.acls_count) : nullptr;
     int64_t gone_max = MIN((int64_t)d.acls_count * in->filters_count, ACLS_MAX);
     d.gone.acls = arena_need(&req->arena, ((size_t)gone_max + 1) * sizeof(*d.gone.acls));
     out->filter_results = delete_acls_filter_result_array(&req->arena, in->filters_count);

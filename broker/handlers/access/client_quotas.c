@@ -21,7 +21,7 @@ static enum error_code component_check(const struct describe_client_quotas_reque
                                        char reason[200])
 {
     const struct describe_client_quotas_component *c = &in->components[index];
-    const char *wrong = NULL;
+    const char *wrong = nullptr;
     bool known = slice_equals_text(c->entity_type, "user") ||
                  slice_equals_text(c->entity_type, "client-id") ||
                  slice_equals_text(c->entity_type, "ip");
@@ -34,7 +34,7 @@ static enum error_code component_check(const struct describe_client_quotas_reque
         wrong = "unknown match type";
     else if ((c->match_type == MATCH_EXACT) == slice_is_null(c->match))
         wrong = "an exact match needs a name, and other match types must not have one";
-    if (wrong != NULL) {
+    if (wrong != nullptr) {
         snprintf(reason, 200, "Invalid quota filter: %s", wrong);
         return ERR_INVALID_REQUEST;
     }
@@ -67,7 +67,7 @@ static bool matches(const struct describe_client_quotas_request *in, const struc
     for (int i = 0; i < in->components_count; i++) {
         const struct describe_client_quotas_component *c = &in->components[i];
         const struct quota_part *part = quota_entity_find(e, c->entity_type);
-        if (part == NULL)
+        if (part == nullptr)
             return false;
         if (c->match_type == MATCH_DEFAULT && !slice_is_null(part->name))
             return false;
@@ -100,8 +100,8 @@ HANDLER(describe_client_quotas)
     thread_assert(&NET);
     char reason[200] = "";
     enum error_code err = filter_check(in, reason);
-    const struct image_resources *rs = req->image ? req->image->resources : NULL;
-    int count = rs != NULL ? rs->count : 0;
+    const struct image_resources *rs = req->image ? req->image->resources : nullptr;
+    int count = rs != nullptr ? rs->count : 0;
     if (err != ERR_NONE) {
         out->error_code = (int16_t)err;
         out->error_message = arena_text(&req->arena, reason);

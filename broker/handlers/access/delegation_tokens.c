@@ -38,7 +38,7 @@ static enum error_code check_client(const struct request *req)
     struct slice secret = delegation_rules_of(req->parts->config).secret;
     if (secret.size == 0 || delegation_proof_of(secret, USER).refused)
         return ERR_DELEGATION_TOKEN_AUTH_DISABLED;
-    return req->image != NULL ? ERR_NONE : ERR_REQUEST_TIMED_OUT;
+    return req->image != nullptr ? ERR_NONE : ERR_REQUEST_TIMED_OUT;
 }
 
 /* Answers when all live brokers have the change. */
@@ -57,8 +57,8 @@ static enum error_code check_name(struct slice type, struct slice name)
 {
     if (!slice_equal(type, USER))
         return ERR_INVALID_PRINCIPAL_TYPE;
-    return name.size == 0 || memchr(name.data, '\0', name.size) != NULL ? ERR_INVALID_REQUEST
-                                                                        : ERR_NONE;
+    return name.size == 0 || memchr(name.data, '\0', name.size) != nullptr ? ERR_INVALID_REQUEST
+                                                                           : ERR_NONE;
 }
 
 static enum error_code check_owner(struct request *req, struct slice type, struct slice name)
@@ -191,12 +191,12 @@ static void expiry_set(struct request *req, void *arg, enum error_code err, stru
 static enum error_code find_renewable(struct request *req, struct slice hmac, int64_t period_ms,
                                       const struct image_token **token) ON(NET)
 {
-    *token = NULL;
+    *token = nullptr;
     enum error_code err = check_client(req);
     if (err != ERR_NONE)
         return err;
     *token = delegation_find(req->image, hmac, self_wall_ms(&req->node->self));
-    if (*token == NULL)
+    if (*token == nullptr)
         return ERR_DELEGATION_TOKEN_NOT_FOUND;
     bool may = delegation_may_renew(*token, user_of(req)) ||
                (period_ms < 0 && access_is_checked(req) &&

@@ -117,15 +117,16 @@ static void close_everywhere(struct request *req, void (*done)(struct request *r
         if (b->node_id == req->parts->self->id)
             continue;
         struct closing_part *part = part_new(all);
-        struct client *client =
-            b->level >= LEVEL_DISCONNECTS ? peers_client(req->node->peers, req->thread, b) : NULL;
+        struct client *client = b->level >= LEVEL_DISCONNECTS
+                                    ? peers_client(req->node->peers, req->thread, b)
+                                    : nullptr;
         part->node_id = b->node_id;
-        if (client != NULL)
+        if (client != nullptr)
             client_send(client, API_CLOSE_CONNECTIONS, 0,
                         &(struct close_connections_request){in->user}, BROKER_MS, broker_answered,
                         part);
         else
-            broker_answered(part, -ECANCELED, NULL);
+            broker_answered(part, -ECANCELED, nullptr);
     }
 }
 
@@ -153,7 +154,7 @@ static void tokens_end(struct request *req, struct slice user) ON(NET)
 {
     int64_t timeout_ms = config_number(req->parts->config, CONFIG_REQUEST_TIMEOUT_MS);
     struct submissions *all = submissions_new(req, timeout_ms, tokens_ended);
-    user_tokens_end(req, all, user, token_ended, NULL);
+    user_tokens_end(req, all, user, token_ended, nullptr);
     submissions_end(req, all);
 }
 
@@ -170,7 +171,7 @@ HANDLER(disconnect_user)
     if (in->user.size == 0 || in->user.size > INT16_MAX ||
         slice_equal(in->user, PRINCIPAL_ANONYMOUS))
         out->error_code = ERR_INVALID_REQUEST;
-    else if (req->image == NULL)
+    else if (req->image == nullptr)
         out->error_code = ERR_BROKER_NOT_AVAILABLE;
     if (out->error_code != ERR_NONE)
         request_reply(req);

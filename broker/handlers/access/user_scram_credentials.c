@@ -28,7 +28,7 @@ static void fill(struct request *req, const struct image_user *users, int count,
 static void describe_all(struct request *req, struct describe_user_scram_credentials_response *out)
 {
     int count = 0, same;
-    const struct image_user *users = req->image ? image_users(req->image, &count) : NULL;
+    const struct image_user *users = req->image ? image_users(req->image, &count) : nullptr;
     out->results = describe_user_scram_credentials_result_array(&req->arena, count);
     for (int i = 0; i < count; i += same) {
         for (same = 1; i + same < count && slice_equal(users[i].name, users[i + same].name);)
@@ -44,7 +44,7 @@ static void describe_one(struct request *req, struct slice name, bool twice,
     int count = 0;
     for (int8_t m = SCRAM_SHA_256; m <= SCRAM_SHA_512; m++) {
         found[count] = (struct image_user){.name = name, .mechanism = m};
-        count += req->image != NULL &&
+        count += req->image != nullptr &&
                  image_scram_credential(req->image, name, m, &found[count].credential);
     }
     o->user = name;
@@ -74,7 +74,7 @@ HANDLER(describe_user_scram_credentials)
         named_note(&named, user->name);
     FOR_EACH (user, in->users, count) {
         struct describe_user_scram_credentials_result *o = &out->results[out->results_count];
-        if (map_put(&answered, user->name, o) != NULL)
+        if (map_put(&answered, user->name, o) != nullptr)
             continue;
         describe_one(req, user->name, named_twice(&named, user->name), o);
         out->results_count++;
@@ -89,7 +89,7 @@ static bool deletes_user(const struct image *img, const struct user_change *chan
 {
     struct scram_credential unused;
     int held = 0;
-    if (img == NULL)
+    if (img == nullptr)
         return false;
     for (int mechanism = SCRAM_SHA_256; mechanism <= SCRAM_SHA_512; mechanism++)
         held += image_scram_credential(img, change->name, mechanism, &unused);

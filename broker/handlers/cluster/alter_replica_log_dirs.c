@@ -25,8 +25,8 @@ static enum error_code alter(struct request *req, struct slice path, struct slic
     int dir = dir_find(rs, path);
     if (dir < 0)
         return ERR_LOG_DIR_NOT_FOUND;
-    const struct image_topic *t = req->image ? image_find_topic(req->image, topic) : NULL;
-    if (t == NULL || image_find_partition(t, index) == NULL)
+    const struct image_topic *t = req->image ? image_find_topic(req->image, topic) : nullptr;
+    if (t == nullptr || image_find_partition(t, index) == nullptr)
         return ERR_UNKNOWN_TOPIC_OR_PARTITION;
     if (replicas_dir_cordoned(rs, dir))
         return ERR_INVALID_REPLICA_ASSIGNMENT;

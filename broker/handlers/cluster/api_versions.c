@@ -29,7 +29,7 @@ static bool target_incomplete(const struct request *req, const struct api_versio
 /* Returns true if the client names another cluster or node than this one (KIP-1242). */
 static bool wrong_target(const struct request *req, const struct api_versions_request *in)
 {
-    if (req->header.api_version < 5 || slice_is_null(in->cluster_id) || req->image == NULL)
+    if (req->header.api_version < 5 || slice_is_null(in->cluster_id) || req->image == nullptr)
         return false;
     if (!slice_equal(in->cluster_id, req->image->cluster_id))
         return true;
@@ -39,12 +39,12 @@ static bool wrong_target(const struct request *req, const struct api_versions_re
 static void keys_fill(struct request *req, struct api_versions_response *out)
 {
     out->api_keys = api_versions_api_key_array(&req->arena, (int32_t)api_table_count);
-    CHECK(out->api_keys != NULL);
+    CHECK(out->api_keys != nullptr);
     bool telemetry = config_number(&req->node->config, CONFIG_TELEMETRY) != 0;
     for (size_t i = 0; i < api_table_count; i++) {
         const struct api_info *api = &api_table[i];
         const struct handler *h = handler_find(api->key);
-        if (h == NULL || (h->flags & (HANDLER_INTERNAL | HANDLER_OWN)) ||
+        if (h == nullptr || (h->flags & (HANDLER_INTERNAL | HANDLER_OWN)) ||
             ((h->flags & HANDLER_TELEMETRY) && !telemetry))
             continue;
         struct api_versions_api_key *key = &out->api_keys[out->api_keys_count++];
@@ -61,7 +61,7 @@ static void features_fill(struct request *req, struct api_versions_response *out
     out->finalized_features_epoch = req->image ? req->image->index : -1;
     out->supported_features = api_versions_supported_feature_array(&req->arena, features_count);
     out->finalized_features = api_versions_finalized_feature_array(&req->arena, features_count);
-    CHECK(out->supported_features != NULL && out->finalized_features != NULL);
+    CHECK(out->supported_features != nullptr && out->finalized_features != nullptr);
     for (int i = 0; i < features_count; i++) {
         const struct feature *f = &features[i];
         int16_t level = feature_level(req->image, f);
@@ -72,7 +72,7 @@ static void features_fill(struct request *req, struct api_versions_response *out
             s->min_version = f->min;
             s->max_version = f->max;
         }
-        if (level == 0 || req->image == NULL)
+        if (level == 0 || req->image == nullptr)
             continue;
         struct api_versions_finalized_feature *o =
             &out->finalized_features[out->finalized_features_count++];

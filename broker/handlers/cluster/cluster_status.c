@@ -16,7 +16,7 @@ static struct verdict facts_fill(struct request *req, const struct reach *roll)
     struct cluster_status_response *out = req->out;
     struct node *n = req->node;
     struct verdict v = own_verdict(&n->config, &n->self, n->quorum);
-    if (roll != NULL)
+    if (roll != nullptr)
         v = own_verdict_after(v, roll, n->quorum, req->image, &req->arena);
     struct causes causes = causes_read(req->image, n->self.troubles, &req->arena);
     causes_add_voters(&causes, req->image, &v.facts, &req->arena);
@@ -31,7 +31,7 @@ static struct verdict facts_fill(struct request *req, const struct reach *roll)
     out->applied_index = status.applied_index;
     out->causes = causes.rows;
     out->causes_count = causes.count;
-    if (n->version != NULL && uname(&system) == 0)
+    if (n->version != nullptr && uname(&system) == 0)
         out->software = arena_printf(&req->arena, "millrace %s on %s %s %s", n->version,
                                      system.sysname, system.release, system.machine);
     return v;
@@ -64,8 +64,9 @@ static void text_fill(struct request *req, const struct verdict *verdict, const 
     troubles_list_all(req->node->self.troubles, &troubles);
     struct restart_facts facts = {img, &status, members, count, reach, &troubles};
     bool balances = config_number(&req->node->config, CONFIG_AUTO_BALANCE) != 0;
-    out->well = reach == NULL ? report_write(req->image, verdict, members, count, balances, &text)
-                              : restart_check(&facts, in->restart_of, &text);
+    out->well = reach == nullptr
+                    ? report_write(req->image, verdict, members, count, balances, &text)
+                    : restart_check(&facts, in->restart_of, &text);
     out->text = arena_copy(&req->arena, buffer_slice(&text));
     buffer_deinit(&text);
     vec_deinit(&troubles.all);
@@ -106,7 +107,7 @@ static void links_tried(void *arg, const struct reach *reach)
     if (in->tries)
         cuts_fill(req, reach);
     else
-        text_fill(req, NULL, reach);
+        text_fill(req, nullptr, reach);
     request_reply(req);
 }
 
@@ -133,7 +134,7 @@ static void roll_called(void *arg, const struct reach *roll)
         return;
     struct verdict verdict = facts_fill(req, roll);
     if (!in->brief) {
-        text_fill(req, &verdict, NULL);
+        text_fill(req, &verdict, nullptr);
         causes_append(&req->arena, req->out);
     }
     request_reply(req);
@@ -142,7 +143,7 @@ static void roll_called(void *arg, const struct reach *roll)
 HANDLER(cluster_status)
 {
     thread_assert(&NET);
-    bool known = req->image != NULL && !slice_is_null(req->image->cluster_id);
+    bool known = req->image != nullptr && !slice_is_null(req->image->cluster_id);
     struct node *n = req->node;
     if (known && !in->tries && in->restart_of < 0 && (in->calls_roll || !in->brief)) {
         request_hold(req);
@@ -150,7 +151,7 @@ HANDLER(cluster_status)
                                                  roll_called, req});
         return;
     }
-    facts_fill(req, NULL);
+    facts_fill(req, nullptr);
     if (in->try_nodes_count > QUORUM_MEMBERS_MAX)
         out->error_code = ERR_INVALID_REQUEST;
     else if (in->tries && !known)

@@ -8,7 +8,7 @@ int32_t controller_told(const struct request *req)
 {
     const struct image *img = req->image;
     struct quorum_status status;
-    if (img == NULL)
+    if (img == nullptr)
         return NO_CONTROLLER;
     quorum_status(req->parts->quorum, &status);
     if (image_broker_here(img, status.leader_id))

@@ -37,10 +37,10 @@ static enum error_code take(struct request *req, const char *path, const char *s
     if (quorum_backup(req->node->quorum_dir, plain) != 0)
         return ERR_KAFKA_STORAGE_ERROR;
     enum error_code err = ERR_NONE;
-    if (secret == NULL && !trusted && point_file_has_secrets(plain, is_secret))
+    if (secret == nullptr && !trusted && point_file_has_secrets(plain, is_secret))
         err = ERR_POLICY_VIOLATION;
-    else if ((secret != NULL ? seal_file(seal_close, secret, plain, path) : rename(plain, path)) <
-                 0 ||
+    else if ((secret != nullptr ? seal_file(seal_close, secret, plain, path)
+                                : rename(plain, path)) < 0 ||
              utimensat(AT_FDCWD, path, (struct timespec[]){taken, taken}, 0) != 0)
         err = ERR_KAFKA_STORAGE_ERROR;
     unlink(plain);
@@ -59,12 +59,12 @@ static enum error_code read_part(struct request *req, const char *path)
     out->size = status.st_size;
     if (in->position != 0 && (in->id != out->id || in->position < 0 || in->position >= out->size))
         return ERR_SNAPSHOT_NOT_FOUND;
-    if (fs_real.open(NULL, path, FS_READ, &file) != 0)
+    if (fs_real.open(nullptr, path, FS_READ, &file) != 0)
         return ERR_KAFKA_STORAGE_ERROR;
     int64_t size = MIN(out->size - in->position, (int64_t)PART_BYTES);
     uint8_t *bytes = arena_need(&req->arena, (size_t)size);
-    int64_t got = fs_real.read(NULL, file, bytes, (size_t)size, in->position);
-    fs_real.close(NULL, file);
+    int64_t got = fs_real.read(nullptr, file, bytes, (size_t)size, in->position);
+    fs_real.close(nullptr, file);
     out->part = slice_of(bytes, (size_t)size);
     if (in->position + size == out->size)
         unlink(path);
@@ -77,13 +77,13 @@ static void fill(struct request *req)
     const struct copy_metadata_request *in = req->in;
     struct copy_metadata_response *out = req->out;
     const char *secret = config_text(req->parts->config, CONFIG_TIER_RESTORE_KEY);
-    bool trusted = req->state != NULL;
+    bool trusted = req->state != nullptr;
     struct slice name = arena_printf(&req->arena, "%s/backup.%s", req->node->quorum_dir,
                                      trusted ? "secret" : "copy");
     const char *path = (const char *)name.data;
-    out->sealed = !trusted && secret != NULL && strlen(secret) >= SEAL_SECRET_MIN;
+    out->sealed = !trusted && secret != nullptr && strlen(secret) >= SEAL_SECRET_MIN;
     enum error_code err =
-        in->position == 0 ? take(req, path, out->sealed ? secret : NULL, trusted) : ERR_NONE;
+        in->position == 0 ? take(req, path, out->sealed ? secret : nullptr, trusted) : ERR_NONE;
     out->error_code = (int16_t)(err == ERR_NONE ? read_part(req, path) : err);
 }
 
@@ -108,7 +108,7 @@ static void catch_up(struct request *req, void *arg)
 
 static void peers_paused(void *arg)
 {
-    request_resume(arg, catch_up, NULL);
+    request_resume(arg, catch_up, nullptr);
 }
 
 /* The pauses come first. So the metadata has every transaction that a compaction has used. */
@@ -120,7 +120,7 @@ static void pause_begin(struct request *req) ON(NET)
     struct copy_metadata_request same = {.position = -2,
                                          .pause_ms = MIN(MAX(in->pause_ms, 0), PAUSE_MS_MAX)};
     out->pauses = copy_metadata_cleaner_pause_array(&req->arena, req->image->brokers_count + 1);
-    if (req->parts->replicas != NULL)
+    if (req->parts->replicas != nullptr)
         out->pauses[out->pauses_count++] = (struct copy_metadata_cleaner_pause){
             self, cleaner_pause(req->parts->replicas, same.pause_ms)};
     if (!in->begins_backup) {
@@ -136,7 +136,7 @@ static void pause_begin(struct request *req) ON(NET)
 HANDLER(copy_metadata)
 {
     thread_assert(&NET);
-    if (req->image == NULL) {
+    if (req->image == nullptr) {
         out->error_code = ERR_BROKER_NOT_AVAILABLE;
         request_reply(req);
     } else if (in->position == -1) {
@@ -148,9 +148,9 @@ HANDLER(copy_metadata)
     } else if (in->position == -2) {
         pause_begin(req);
     } else if (in->position != 0 || !request_catch_up(req)) {
-        bool trusted = req->conn->tls != NULL && access_is_checked(req) &&
+        bool trusted = req->conn->tls != nullptr && access_is_checked(req) &&
                        slice_is_null(access_principal(req));
-        req->state = trusted ? req : NULL;
+        req->state = trusted ? req : nullptr;
         inspector_query(req->node->inspector, req, fill);
     }
 }

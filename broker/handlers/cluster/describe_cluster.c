@@ -26,7 +26,7 @@ HANDLER(describe_cluster)
     out->cluster_id = img ? img->cluster_id : SLICE("");
     out->controller_id = controller_told(req);
     out->brokers = describe_cluster_broker_array(&req->arena, img ? img->brokers_count : 0);
-    for (int i = 0; img != NULL && i < img->brokers_count; i++) {
+    for (int i = 0; img != nullptr && i < img->brokers_count; i++) {
         const struct image_broker *b = img->brokers[i];
         struct describe_cluster_broker *o = &out->brokers[out->brokers_count];
         if ((b->fenced && !in->include_fenced_brokers) ||

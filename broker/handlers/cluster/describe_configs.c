@@ -33,7 +33,7 @@ static bool asked_for(const struct describe_configs_resource *in, struct slice n
 static int synonyms_count(const struct topic_config *config,
                           const struct topic_config_layer *layers, int count)
 {
-    bool own_default = config != NULL && config->server_names == NULL && count > 0 &&
+    bool own_default = config != nullptr && config->server_names == nullptr && count > 0 &&
                        layers[count - 1].source == CONFIG_SOURCE_DEFAULT;
     return own_default ? count - 1 : count;
 }
@@ -61,7 +61,7 @@ static void layers_fill(struct request *req, const struct topic_config_layer *la
 
 static struct slice server_name(const struct topic_config *tc)
 {
-    const char *names = tc->server_names != NULL ? tc->server_names : "";
+    const char *names = tc->server_names != nullptr ? tc->server_names : "";
     return slice_of(names, strcspn(names, " *"));
 }
 
@@ -87,7 +87,7 @@ static void topic_fill(struct request *req, const struct image_topic *topic,
                        struct describe_configs_result *o)
 {
     struct config_node node = topic_config_node(&req->node->config);
-    int64_t restored_ms = topic_retention_from_ms(req->image, NULL);
+    int64_t restored_ms = topic_retention_from_ms(req->image, nullptr);
     o->configs = describe_configs_config_array(&req->arena, topic_configs_count);
     for (int i = 0; i < topic_configs_count; i++) {
         const struct topic_config *tc = &topic_configs[i];
@@ -127,9 +127,9 @@ static void resource_fill(struct request *req, const struct describe_configs_res
 /* Two defaults follow the size of the cluster. */
 static struct slice initial_of(struct request *req, struct slice name, struct slice initial)
 {
-    if (req->image != NULL && slice_equals_text(name, config_name(CONFIG_MIN_INSYNC)))
+    if (req->image != nullptr && slice_equals_text(name, config_name(CONFIG_MIN_INSYNC)))
         return arena_printf(&req->arena, "%d", gathering_minimum(req->image));
-    if (req->image != NULL && slice_equals_text(name, config_name(CONFIG_REPLICATION_FACTOR)))
+    if (req->image != nullptr && slice_equals_text(name, config_name(CONFIG_REPLICATION_FACTOR)))
         return arena_printf(&req->arena, "%d",
                             gathering_unset_replicas(gathering_takers(req->image)));
     return initial;
@@ -138,8 +138,8 @@ static struct slice initial_of(struct request *req, struct slice name, struct sl
 static int layers_of_broker(struct request *req, struct slice name, struct slice initial,
                             struct topic_config_layer layers[TOPIC_CONFIG_LAYERS_MAX])
 {
-    return broker_layers(&req->node->config, config_is_only_stored(name) ? NULL : req->image, name,
-                         initial_of(req, name, initial), layers);
+    return broker_layers(&req->node->config, config_is_only_stored(name) ? nullptr : req->image,
+                         name, initial_of(req, name, initial), layers);
 }
 
 /* The value is the one in force, in the unit of `name`. Kafka leaves log.retention.ms null while
@@ -271,9 +271,9 @@ static int8_t type_by_name(struct slice name)
         return CONFIG_INT;
     if (slice_equal(name, FIRST_TOPICS_MADE))
         return CONFIG_LIST;
-    if (config == NULL)
+    if (config == nullptr)
         config = config_foreign_find(name);
-    if (config != NULL)
+    if (config != nullptr)
         return (int8_t)config->type;
     for (int i = 0; i < CONFIG_COUNT; i++)
         if (slice_equals_text(name, config_name((enum config_key)i)))
@@ -287,7 +287,7 @@ static void defaults_fill(struct request *req, const struct describe_configs_res
                           struct describe_configs_result *o)
 {
     const struct image *img = req->image;
-    int count = img != NULL ? img->broker_configs_count : 0;
+    int count = img != nullptr ? img->broker_configs_count : 0;
     o->configs = describe_configs_config_array(&req->arena, count);
     for (int i = 0; i < count; i++) {
         const struct image_config *config = &img->broker_configs[i];
@@ -369,8 +369,8 @@ static enum error_code describe(struct request *req, const struct describe_confi
     const struct image_topic *topic;
     switch (in->resource_type) {
     case CONFIG_RESOURCE_TOPIC:
-        topic = req->image ? image_find_topic(req->image, in->resource_name) : NULL;
-        if (topic == NULL)
+        topic = req->image ? image_find_topic(req->image, in->resource_name) : nullptr;
+        if (topic == nullptr)
             return topic_name_valid(in->resource_name) ? ERR_UNKNOWN_TOPIC_OR_PARTITION
                                                        : ERR_INVALID_TOPIC_EXCEPTION;
         topic_fill(req, topic, in, o);
@@ -386,7 +386,7 @@ static enum error_code describe(struct request *req, const struct describe_confi
                                    : SLICE("Client metrics subscription name must not be empty");
             return ERR_INVALID_REQUEST;
         }
-        if (req->image != NULL)
+        if (req->image != nullptr)
             resource_fill(req, in, o);
         return ERR_NONE;
     default:

@@ -69,13 +69,13 @@ static void topics_fill(const struct search *s, int dir, struct describe_log_dir
 {
     struct arena *arena = &s->req->arena;
     int32_t count = (int32_t)s->list.count;
-    struct describe_log_dirs_topic_result *t = NULL;
+    struct describe_log_dirs_topic_result *t = nullptr;
     o->topics = describe_log_dirs_topic_result_array(arena, count);
     for (int32_t i = 0; i < count; i++) {
         const struct found *f = &s->list.items[i];
         if (f->dir != dir)
             continue;
-        if (t == NULL || !slice_equal(t->name, f->topic)) {
+        if (t == nullptr || !slice_equal(t->name, f->topic)) {
             t = &o->topics[o->topics_count++];
             t->name = f->topic;
             int32_t same = 1;
@@ -126,7 +126,7 @@ static struct slice refused_renewal(struct request *req)
 
 static bool has_tiered_topic(const struct image *img)
 {
-    for (int32_t i = 0; img != NULL && i < img->topics_count; i++)
+    for (int32_t i = 0; img != nullptr && i < img->topics_count; i++)
         if (image_topic_is_tiered(img, img->topics[i]))
             return true;
     return false;
@@ -135,7 +135,7 @@ static bool has_tiered_topic(const struct image *img)
 static struct slice store_failure(struct request *req)
 {
     struct tiers_status s;
-    if (req->node->subsystems.tier == NULL && req->node->config.is_broker &&
+    if (req->node->subsystems.tier == nullptr && req->node->config.is_broker &&
         has_tiered_topic(req->image))
         return SLICE("it has none: set remote.log.storage.system.enable=true and "
                      "remote.storage.url on every broker");
@@ -149,7 +149,7 @@ static void tiered_topic_put(struct buffer *b, const struct image_topic *t)
 {
     int64_t objects = 0, bytes = 0, offsets = 0;
     FOR_EACH (p, t->partitions, t->partitions_count) {
-        if (p->tier == NULL)
+        if (p->tier == nullptr)
             continue;
         objects += p->tier->objects;
         bytes += p->tier->bytes;
@@ -200,7 +200,7 @@ HANDLER(describe_log_dirs)
     out->stray_bytes = strays_size(req->node->replicas).bytes;
     out->refused_renewal = refused_renewal(req);
     out->store_failure = store_failure(req);
-    if (in->wants_tier && req->image != NULL)
+    if (in->wants_tier && req->image != nullptr)
         out->tier_status = tier_status(req);
     for (int i = 0; i < count; i++)
         dir_fill(&s, i, &out->results[i]);

@@ -33,7 +33,7 @@ static void node_fill(struct request *req, const struct quorum_member *m,
 {
     const char *colon = strrchr(m->address, ':');
     o->node_id = m->node_id;
-    if (colon == NULL)
+    if (colon == nullptr)
         return; /* after a move, a member's address is known only when it has connected */
     o->listeners = describe_quorum_listener_array(&req->arena, 1);
     o->listeners_count = 1;
@@ -42,7 +42,7 @@ static void node_fill(struct request *req, const struct quorum_member *m,
         o->listeners[0].name = SLICE("CONTROLLER");
     o->listeners[0].host =
         arena_copy(&req->arena, slice_of(m->address, (size_t)(colon - m->address)));
-    o->listeners[0].port = (uint16_t)strtol(colon + 1, NULL, 10);
+    o->listeners[0].port = (uint16_t)strtol(colon + 1, nullptr, 10);
 }
 
 static void nodes_fill(const struct survey *s, struct describe_quorum_response *out)
@@ -143,7 +143,7 @@ static void members_fill(struct survey *s)
     FOR_EACH (b, img->brokers, img->brokers_count)
         member_add(s, &status, (*b)->node_id);
     FOR_EACH (node, s->nodes, s->nodes_count)
-        if (image_find_broker(img, node->node_id) == NULL)
+        if (image_find_broker(img, node->node_id) == nullptr)
             member_add(s, &status, node->node_id);
 }
 
@@ -174,7 +174,7 @@ static bool topics_fill(struct request *req, const struct describe_quorum_reques
 HANDLER(describe_quorum)
 {
     thread_assert(&NET);
-    if (!topics_fill(req, in, out) || req->image == NULL) {
+    if (!topics_fill(req, in, out) || req->image == nullptr) {
         request_reply(req);
         return;
     }

@@ -88,9 +88,9 @@ static void unregister_submit(struct request *req, int32_t node_id,
 static bool is_registered(const struct request *req, int32_t node_id)
 {
     struct image *newest = quorum_image(req->node->quorum);
-    bool registered = image_find_broker(newest, node_id) != NULL;
+    bool registered = image_find_broker(newest, node_id) != nullptr;
     image_unref(newest);
-    return registered && image_find_broker(req->image, node_id) != NULL;
+    return registered && image_find_broker(req->image, node_id) != nullptr;
 }
 
 HANDLER(drain_broker)
@@ -100,16 +100,16 @@ HANDLER(drain_broker)
         return;
     char reason[200] = "";
     const struct image *img = req->image;
-    bool registered = img != NULL && is_registered(req, in->broker_id);
-    bool wanted = img != NULL && drain_is_wanted(img, in->broker_id);
+    bool registered = img != nullptr && is_registered(req, in->broker_id);
+    bool wanted = img != nullptr && drain_is_wanted(img, in->broker_id);
     enum error_code err = ERR_NONE;
-    out->partitions_left = img != NULL ? drain_left(img, in->broker_id) : 0;
+    out->partitions_left = img != nullptr ? drain_left(img, in->broker_id) : 0;
     /* A broker may be unregistered and still have replicas, because Kafka's tool allows that. */
     bool known = registered || out->partitions_left > 0;
     out->votes = votes(req->node, in->broker_id);
     /* A node that only votes has nothing else to give away. */
-    known |= img != NULL && node_only_votes(img, in->broker_id) && (!wanted || out->votes);
-    if (img == NULL)
+    known |= img != nullptr && node_only_votes(img, in->broker_id) && (!wanted || out->votes);
+    if (img == nullptr)
         err = ERR_NOT_CONTROLLER;
     else if (!known && !wanted)
         err = ERR_BROKER_ID_NOT_REGISTERED;

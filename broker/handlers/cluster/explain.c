@@ -127,7 +127,7 @@ static void prepare(struct request *req)
     int i = p->next++;
     if (i == SUBSYSTEMS_COUNT)
         begin(req);
-    else if (SUBSYSTEMS[i]->explain_begin != NULL)
+    else if (SUBSYSTEMS[i]->explain_begin != nullptr)
         SUBSYSTEMS[i]->explain_begin(req, &p->found[i], prepare);
     else
         prepare(req);

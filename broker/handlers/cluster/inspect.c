@@ -13,9 +13,9 @@ HANDLER(search_records)
 {
     thread_assert(&NET);
     const struct image_topic *topic =
-        req->image != NULL ? image_find_topic_by_id(req->image, in->topic_id) : NULL;
-    enum error_code err =
-        topic != NULL ? access_check(req, ACL_TOPIC, topic->name, ACL_READ) : ERR_UNKNOWN_TOPIC_ID;
+        req->image != nullptr ? image_find_topic_by_id(req->image, in->topic_id) : nullptr;
+    enum error_code err = topic != nullptr ? access_check(req, ACL_TOPIC, topic->name, ACL_READ)
+                                           : ERR_UNKNOWN_TOPIC_ID;
     if (err == ERR_NONE && self_reading(&req->node->self) != READING_ALL)
         err = ERR_NOT_LEADER_OR_FOLLOWER;
     out->error_code = (int16_t)err;

@@ -49,12 +49,12 @@ HANDLER(list_config_resources)
 {
     thread_assert(&NET);
     const struct image *img = req->image;
-    if (img == NULL || (req->header.api_version > 0 && !types_known(in))) {
-        out->error_code = img == NULL ? ERR_NOT_CONTROLLER : ERR_UNSUPPORTED_VERSION;
+    if (img == nullptr || (req->header.api_version > 0 && !types_known(in))) {
+        out->error_code = img == nullptr ? ERR_NOT_CONTROLLER : ERR_UNSUPPORTED_VERSION;
         request_reply(req);
         return;
     }
-    int others = img->resources != NULL ? img->resources->count : 0;
+    int others = img->resources != nullptr ? img->resources->count : 0;
     out->config_resources = list_config_resources_config_resource_array(
         &req->arena, img->topics_count + 2 * img->brokers_count + others);
     for (int i = 0; asked_for(req, CONFIG_RESOURCE_TOPIC) && i < img->topics_count; i++)

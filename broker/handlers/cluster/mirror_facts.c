@@ -42,7 +42,7 @@ static int moment_fill(struct request *req, bool whole, struct mirror_facts_resp
 {
     struct quorum *q = req->node->quorum;
     struct moment m = {.arena = &req->arena};
-    struct stored_txn *ending = NULL;
+    struct stored_txn *ending = nullptr;
     int count = 0;
     int err = whole ? quorum_read_moment(q, &(struct moment_visitor){txn_see, offset_see, &m})
                     : quorum_list_txns(q, TXN_PREPARE_COMMIT, TXN_PREPARE_ABORT, m.arena, &ending,
@@ -66,7 +66,7 @@ static void topics_fill(const struct image *img, struct arena *arena,
     out->topics = arena_need(arena, ((size_t)img->topics_count + 1) * sizeof(*out->topics));
     FOR_EACH (it, img->topics, img->topics_count) {
         const struct topic_mirror *m = (*it)->mirror;
-        if (m == NULL)
+        if (m == nullptr)
             continue;
         struct slice id =
             image_resource_config(img, RESOURCE_MIRROR, m->name, SLICE(MIRROR_CLUSTER_ID));
@@ -140,12 +140,12 @@ static void is_current(struct request *req, void *arg, enum error_code err, stru
 HANDLER(mirror_facts)
 {
     thread_assert(&NET);
-    if (in->wants_users && (req->conn->tls == NULL || !access_is_checked(req) ||
+    if (in->wants_users && (req->conn->tls == nullptr || !access_is_checked(req) ||
                             !slice_is_null(access_principal(req)))) {
         out->error_code = ERR_CLUSTER_AUTHORIZATION_FAILED;
         request_reply(req);
         return;
     }
     request_submit(req, COMMAND(note_mirrored, &(struct note_mirrored){0}), CURRENT_MS, is_current,
-                   NULL);
+                   nullptr);
 }

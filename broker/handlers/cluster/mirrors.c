@@ -6,7 +6,7 @@
 HANDLER(alter_mirror)
 {
     thread_assert(&NET);
-    if (req->image != NULL) {
+    if (req->image != nullptr) {
         mirror_control_alter(req->node->subsystems.mirror, req);
         return;
     }
@@ -17,7 +17,7 @@ HANDLER(alter_mirror)
 HANDLER(describe_mirrors)
 {
     thread_assert(&NET);
-    if (req->image != NULL) {
+    if (req->image != nullptr) {
         mirror_control_describe(req->node->subsystems.mirror, req);
         return;
     }

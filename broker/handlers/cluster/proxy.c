@@ -9,7 +9,7 @@ static void done(void *arg, const struct proxy_response *answer)
     struct proxy_response *out = req->out;
     *out = *answer;
     out->frame = arena_copy(&req->arena, answer->frame);
-    request_resume(req, NULL, NULL);
+    request_resume(req, nullptr, nullptr);
 }
 
 HANDLER(proxy)

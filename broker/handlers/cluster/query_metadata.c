@@ -25,9 +25,9 @@ static void fill(struct request *req)
 HANDLER(query_metadata)
 {
     thread_assert(&NET);
-    if (req->image == NULL)
+    if (req->image == nullptr)
         out->error_code = ERR_NOT_CONTROLLER;
-    else if (in->query.size > 0 && memchr(in->query.data, '\0', in->query.size) != NULL)
+    else if (in->query.size > 0 && memchr(in->query.data, '\0', in->query.size) != nullptr)
         out->error_code = ERR_INVALID_REQUEST;
     if (out->error_code == ERR_NONE)
         inspector_query(req->node->inspector, req, fill);

@@ -5,7 +5,7 @@
 
 static bool other_cluster(const struct request *req, struct slice cluster_id)
 {
-    return !slice_is_null(cluster_id) && req->image != NULL &&
+    return !slice_is_null(cluster_id) && req->image != nullptr &&
            !slice_equal(cluster_id, req->image->cluster_id);
 }
 

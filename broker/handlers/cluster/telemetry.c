@@ -11,14 +11,14 @@ static struct telemetry_client client_of(struct request *req, struct uuid instan
 {
     const struct conn *c = req->conn;
     const char *port = strrchr(c->peer, ':');
-    size_t size = port != NULL ? (size_t)(port - c->peer) : 0;
+    size_t size = port != nullptr ? (size_t)(port - c->peer) : 0;
     return (struct telemetry_client){
         .instance = instance,
         .client_id = req->header.client_id,
         .software_name = slice_from_text(c->software_name),
         .software_version = slice_from_text(c->software_version),
         .address = slice_of(c->peer, size),
-        .port = slice_from_text(port != NULL ? port + 1 : ""),
+        .port = slice_from_text(port != nullptr ? port + 1 : ""),
         .payer = conn_payer(c),
     };
 }
@@ -27,7 +27,7 @@ static enum error_code check(const struct request *req)
 {
     if (config_number(&req->node->config, CONFIG_TELEMETRY) == 0)
         return ERR_UNSUPPORTED_VERSION; /* the client stops asking */
-    return req->image == NULL ? ERR_THROTTLING_QUOTA_EXCEEDED : ERR_NONE; /* it tries again */
+    return req->image == nullptr ? ERR_THROTTLING_QUOTA_EXCEEDED : ERR_NONE; /* it tries again */
 }
 
 HANDLER(get_telemetry_subscriptions)

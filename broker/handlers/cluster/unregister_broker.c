@@ -7,7 +7,7 @@
 HANDLER(unregister_broker)
 {
     thread_assert(&NET);
-    if (req->image == NULL || image_find_broker(req->image, in->broker_id) == NULL) {
+    if (req->image == nullptr || image_find_broker(req->image, in->broker_id) == nullptr) {
         out->error_code = ERR_BROKER_ID_NOT_REGISTERED;
         out->error_message =
             arena_printf(&req->arena, "Broker ID %d is not currently registered", in->broker_id);

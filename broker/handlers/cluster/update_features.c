@@ -43,7 +43,7 @@ static enum error_code check(struct request *req, int index, char reason[200])
             snprintf(reason, 200, "A feature is named twice");
             return ERR_INVALID_REQUEST;
         }
-    if (f == NULL)
+    if (f == nullptr)
         return refuse(reason, u, "This cluster does not support the feature.");
     if (u->max_version_level < f->min || u->max_version_level > f->max) {
         char range[64];
@@ -177,7 +177,7 @@ HANDLER(update_features)
     thread_assert(&NET);
     char reason[200] = "";
     int level = 0;
-    enum error_code err = req->image == NULL ? ERR_NOT_CONTROLLER : ERR_NONE;
+    enum error_code err = req->image == nullptr ? ERR_NOT_CONTROLLER : ERR_NONE;
     for (int i = 0; err == ERR_NONE && i < in->feature_updates_count; i++) {
         err = check(req, i, reason);
         if (slice_equals_text(in->feature_updates[i].feature, LEVEL_FEATURE))

@@ -16,7 +16,7 @@ static void fill_assignment(struct request *req, const struct partition_set *set
     for (size_t i = 0, end; i < set->count; i = end) {
         const struct image_topic *topic = image_find_topic_by_id(req->image, set->items[i].topic);
         end = partition_set_topic_end(set, i);
-        if (topic == NULL)
+        if (topic == nullptr)
             continue;
         struct consumer_group_describe_topic_partitions *o =
             &out->topic_partitions[out->topic_partitions_count++];

@@ -56,7 +56,7 @@ static const char *check_join(const struct consumer_group_heartbeat_request *in)
     if (in->subscribed_topic_names_count < 0 && slice_is_null(in->subscribed_topic_regex))
         return "Either SubscribedTopicNames or SubscribedTopicRegex must be non-null when "
                "(re-)joining.";
-    return NULL;
+    return nullptr;
 }
 
 /* Returns what is wrong with the request, or NULL. */
@@ -66,7 +66,7 @@ static const char *check(const struct request *req,
     bool needs_id = req->header.api_version >= VERSION_OWN_ID || in->member_epoch != 0;
     const char *blank = heartbeat_ids_check(needs_id ? in->member_id : SLICE_NULL, in->group_id,
                                             in->instance_id, in->rack_id);
-    if (blank != NULL)
+    if (blank != nullptr)
         return blank;
     if (in->member_epoch == 0)
         return check_join(in);
@@ -74,7 +74,7 @@ static const char *check(const struct request *req,
         return "InstanceId can't be null.";
     if (in->member_epoch < CONSUMER_EPOCH_LEAVE_STATIC)
         return "MemberEpoch is invalid.";
-    return NULL;
+    return nullptr;
 }
 
 static bool assignor_allowed(const struct request *req, struct slice name)
@@ -112,15 +112,15 @@ HANDLER(consumer_group_heartbeat)
     thread_assert(&NET);
     const char *wrong = check(req, in);
     if (feature_level(req->image, feature_find(SLICE("group.version"))) < 1) {
-        refuse(req, ERR_UNSUPPORTED_VERSION, NULL);
+        refuse(req, ERR_UNSUPPORTED_VERSION, nullptr);
         return;
     }
     enum error_code err = may_join(req, in);
     if (err != ERR_NONE) {
-        refuse(req, err, NULL);
+        refuse(req, err, nullptr);
         return;
     }
-    if (wrong != NULL) {
+    if (wrong != nullptr) {
         refuse(req, ERR_INVALID_REQUEST, wrong);
         return;
     }

@@ -11,7 +11,7 @@ static void partition_fill(const struct queue_row *row,
                            struct describe_share_group_offsets_partition *o)
 {
     o->start_offset = -1;
-    if (row == NULL)
+    if (row == nullptr)
         return;
     o->partition_index = row->partition;
     if (row->loaded) {
@@ -49,9 +49,9 @@ static void topic_fill(struct request *req, const struct queue_stats *stats, str
 {
     enum error_code err = access_check(req, ACL_TOPIC, t->topic_name, ACL_DESCRIBE);
     const struct image_topic *topic =
-        err == ERR_NONE ? image_find_topic(req->image, t->topic_name) : NULL;
+        err == ERR_NONE ? image_find_topic(req->image, t->topic_name) : nullptr;
     out->topic_name = t->topic_name;
-    out->topic_id = topic != NULL ? topic->id : UUID_ZERO;
+    out->topic_id = topic != nullptr ? topic->id : UUID_ZERO;
     out->partitions =
         describe_share_group_offsets_partition_array(&req->arena, t->partitions_count);
     FOR_EACH (index, t->partitions, t->partitions_count) {

@@ -60,18 +60,18 @@ static struct found find(struct request *req, int8_t key_type, struct slice key)
     }
     f.err = ERR_COORDINATOR_NOT_AVAILABLE;
     f.message = "The coordinator is not available at the moment";
-    if (req->image == NULL)
+    if (req->image == nullptr)
         return f;
     int32_t owner = req->image->slots[image_slot_of(key)].node_id;
     const struct self *self = &req->node->self;
     int64_t session_ms = config_number(&req->node->config, CONFIG_SESSION_TIMEOUT_MS);
     if (owner == self->id && !self_lease_may_return(self, session_ms) && !self_has_lease(self))
         return f; /* its metadata may stand still, and only another broker knows the owner */
-    const struct image_broker *b = owner >= 0 ? image_find_broker(req->image, owner) : NULL;
-    if (b == NULL || !request_endpoint(req, b, &f.host, &f.port))
+    const struct image_broker *b = owner >= 0 ? image_find_broker(req->image, owner) : nullptr;
+    if (b == nullptr || !request_endpoint(req, b, &f.host, &f.port))
         return f;
     f.err = ERR_NONE;
-    f.message = NULL;
+    f.message = nullptr;
     f.node_id = owner;
     return f;
 }

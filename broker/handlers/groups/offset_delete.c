@@ -31,9 +31,9 @@ static void add_topic(struct request *req, const struct offset_delete_topic *t,
 {
     thread_assert(&NET);
     struct deleting *all = req->state;
-    const struct image_topic *topic = req->image ? image_find_topic(req->image, t->name) : NULL;
+    const struct image_topic *topic = req->image ? image_find_topic(req->image, t->name) : nullptr;
     enum error_code err = access_check(req, ACL_TOPIC, t->name, ACL_READ);
-    if (err == ERR_NONE && topic == NULL)
+    if (err == ERR_NONE && topic == nullptr)
         err = ERR_UNKNOWN_TOPIC_OR_PARTITION;
     o->name = t->name;
     o->partitions = offset_delete_partition_result_array(&req->arena, t->partitions_count);
@@ -41,7 +41,7 @@ static void add_topic(struct request *req, const struct offset_delete_topic *t,
     for (int i = 0; i < t->partitions_count; i++) {
         int32_t index = t->partitions[i].partition_index;
         o->partitions[i].partition_index = index;
-        if (err != ERR_NONE || image_find_partition(topic, index) == NULL) {
+        if (err != ERR_NONE || image_find_partition(topic, index) == nullptr) {
             o->partitions[i].error_code =
                 (int16_t)(err != ERR_NONE ? err : ERR_UNKNOWN_TOPIC_OR_PARTITION);
             continue;

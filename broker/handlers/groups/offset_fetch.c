@@ -70,7 +70,7 @@ static const struct committed_offset *rows_find(const struct rows *rows, struct 
     struct committed_offset key = {.topic = topic, .partition = partition};
     return rows->count > 0
                ? bsearch(&key, rows->items, (size_t)rows->count, sizeof(key), by_partition)
-               : NULL;
+               : nullptr;
 }
 
 /* A consumer tries again after this error. INVALID_REQUEST would end it. */
@@ -89,8 +89,8 @@ static enum error_code fetch_topic(struct request *req, struct slice group, cons
     enum error_code err = ERR_NONE;
     if (req->header.api_version >= VERSION_TOPIC_ID) {
         const struct image_topic *topic =
-            req->image ? image_find_topic_by_id(req->image, t->topic_id) : NULL;
-        err = topic == NULL ? ERR_UNKNOWN_TOPIC_ID : ERR_NONE;
+            req->image ? image_find_topic_by_id(req->image, t->topic_id) : nullptr;
+        err = topic == nullptr ? ERR_UNKNOWN_TOPIC_ID : ERR_NONE;
         name = topic ? topic->name : SLICE("");
     }
     if (err == ERR_NONE)
@@ -108,14 +108,14 @@ static enum error_code fetch_topic(struct request *req, struct slice group, cons
         enum error_code full = room(req); /* each offset may have long metadata */
         if (full != ERR_NONE)
             return full;
-        if (all == NULL &&
+        if (all == nullptr &&
             quorum_read_offset(req->node->quorum, group, name, index, &req->arena, &c) < 0)
             /* This is the group's error. Clients do not try again after a partition's error. */
             return UNREADABLE;
-        const struct committed_offset *found = all != NULL ? rows_find(all, name, index) : &c;
-        if (found != NULL)
+        const struct committed_offset *found = all != nullptr ? rows_find(all, name, index) : &c;
+        if (found != nullptr)
             o->partitions[i] = some(found);
-        if (all != NULL && o->partitions[i].metadata.size > 0) /* request_room() counts a copy */
+        if (all != nullptr && o->partitions[i].metadata.size > 0) /* request_room() counts a copy */
             o->partitions[i].metadata = arena_copy(&req->arena, o->partitions[i].metadata);
     }
     return ERR_NONE;
@@ -127,10 +127,10 @@ static bool topic_named(const struct request *req, struct offset_fetch_group_top
 {
     if (req->header.api_version < VERSION_TOPIC_ID)
         return true;
-    const struct image_topic *topic = req->image ? image_find_topic(req->image, o->name) : NULL;
-    if (topic != NULL)
+    const struct image_topic *topic = req->image ? image_find_topic(req->image, o->name) : nullptr;
+    if (topic != nullptr)
         o->topic_id = topic->id;
-    return topic != NULL;
+    return topic != nullptr;
 }
 
 /* The offsets of a topic stand together. Topics that the client may not describe are left out. */
@@ -172,8 +172,8 @@ static enum error_code fetch_all(struct request *req, struct slice group,
  */
 static int64_t unstable_offset(const struct conn *c)
 {
-    bool is_librdkafka = strstr(c->software_name, "rdkafka") != NULL ||
-                         strstr(c->software_version, "rdkafka") != NULL ||
+    bool is_librdkafka = strstr(c->software_name, "rdkafka") != nullptr ||
+                         strstr(c->software_version, "rdkafka") != nullptr ||
                          strstr(c->software_name, "confluent-kafka-") == c->software_name;
     return is_librdkafka ? LIBRDKAFKA_OFFSET_STORED : -1;
 }
@@ -188,7 +188,7 @@ static void hide_unstable(const struct request *req, struct offset_fetch_group_r
         for (int k = 0; k < o->topics[i].partitions_count; k++) {
             int32_t index = o->topics[i].partitions[k].partition_index;
             bool shown = o->topics[i].partitions[k].error_code == ERR_NONE;
-            if (!shown || rows_find(pending, o->topics[i].name, index) == NULL)
+            if (!shown || rows_find(pending, o->topics[i].name, index) == nullptr)
                 continue;
             o->topics[i].partitions[k] = none(index, ERR_UNSTABLE_OFFSET_COMMIT);
             o->topics[i].partitions[k].committed_offset = unstable_offset(req->conn);
@@ -219,13 +219,13 @@ static enum error_code fetch_named(struct request *req, const struct offset_fetc
                                        &all.count) < 0)
         return UNREADABLE;
     rows_sort(&all);
-    return named_fill(req, in, at_once ? &all : NULL, o);
+    return named_fill(req, in, at_once ? &all : nullptr, o);
 }
 
 static bool shows_lag(const struct request *req, struct slice group)
 {
     int count;
-    return req->image != NULL && image_shares_of(req->image, group, &count) != NULL &&
+    return req->image != nullptr && image_shares_of(req->image, group, &count) != nullptr &&
            config_group_number(&req->node->config, req->image, group, "share.offset.fetch.enable");
 }
 
@@ -266,7 +266,7 @@ static void fetch_group(struct request *req, const struct offset_fetch_group *in
     if (o->error_code == ERR_COORDINATOR_NOT_AVAILABLE)
         o->error_code = UNREADABLE;
     int count = 0;
-    const struct queue_row *queue = stats ? queue_stats_of(stats, in->group_id, &count) : NULL;
+    const struct queue_row *queue = stats ? queue_stats_of(stats, in->group_id, &count) : nullptr;
     if (count > 0 && shows_lag(req, in->group_id)) {
         if (o->error_code == ERR_NONE)
             o->error_code = (int16_t)fetch_queue(req, in, queue, count, o);
@@ -365,7 +365,7 @@ static void one_group(struct request *req, int32_t i)
 {
     const struct offset_fetch_request *in = req->in;
     if (!shows_lag(req, in->groups[i].group_id))
-        group_fill(req, i, NULL);
+        group_fill(req, i, nullptr);
 }
 
 /* req->state is the statistics, or NULL. */
@@ -397,7 +397,7 @@ static void queue_stats_add(struct request *req, struct slice group) ON(NET)
 {
     if (!shows_lag(req, group) || !access_shows(req, ACL_GROUP, group, ACL_DESCRIBE))
         return;
-    if (req->state == NULL)
+    if (req->state == nullptr)
         req->state = queue_stats_new(&req->arena, req->image);
     queue_stats_want(req->state, group);
 }
@@ -419,7 +419,7 @@ static void answer(struct request *req)
         queue_stats_add(req, in->group_id);
     FOR_EACH (group, in->groups, in->groups_count)
         queue_stats_add(req, group->group_id);
-    if (req->state != NULL)
+    if (req->state != nullptr)
         queue_stats_gather(req->state, req, fill);
     else
         fill(req);

@@ -18,7 +18,7 @@ static void assignment_fill(struct request *req, const struct partition_set *set
     for (size_t i = 0, end; i < set->count; i = end) {
         const struct image_topic *topic = image_find_topic_by_id(req->image, set->items[i].topic);
         end = partition_set_topic_end(set, i);
-        if (topic == NULL)
+        if (topic == nullptr)
             continue;
         int32_t *indexes = arena_need(&req->arena, (end - i) * sizeof(*indexes));
         for (size_t k = i; k < end; k++)

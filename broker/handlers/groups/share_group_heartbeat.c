@@ -52,13 +52,13 @@ static void replied(struct request *req, const struct group_reply *reply)
 static const char *check(const struct share_group_heartbeat_request *in)
 {
     const char *blank = heartbeat_ids_check(in->member_id, in->group_id, SLICE_NULL, in->rack_id);
-    if (blank != NULL)
+    if (blank != nullptr)
         return blank;
     if (in->member_id.size > MEMBER_ID_MAX)
         return "MemberId can't have more than 36 characters.";
     if (in->member_epoch == 0 && in->subscribed_topic_names_count <= 0)
         return "SubscribedTopicNames must be set in first request.";
-    return in->member_epoch < CONSUMER_EPOCH_LEAVE ? "MemberEpoch is invalid." : NULL;
+    return in->member_epoch < CONSUMER_EPOCH_LEAVE ? "MemberEpoch is invalid." : nullptr;
 }
 
 HANDLER(share_group_heartbeat)
@@ -67,11 +67,11 @@ HANDLER(share_group_heartbeat)
     struct group_reply refusal = {.err = ERR_UNSUPPORTED_VERSION};
     if (shares_enabled(req->image))
         refusal.err = access_check(req, ACL_GROUP, in->group_id, ACL_READ);
-    else if (req->image == NULL)
+    else if (req->image == nullptr)
         refusal.err = ERR_COORDINATOR_NOT_AVAILABLE;
     for (int i = 0; refusal.err == ERR_NONE && i < in->subscribed_topic_names_count; i++)
         refusal.err = access_check(req, ACL_TOPIC, in->subscribed_topic_names[i], ACL_DESCRIBE);
-    if (refusal.err == ERR_NONE && check(in) != NULL) {
+    if (refusal.err == ERR_NONE && check(in) != nullptr) {
         refusal.err = ERR_INVALID_REQUEST;
         refusal.beat.message = slice_from_text(check(in));
     }

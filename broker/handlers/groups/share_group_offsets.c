@@ -31,8 +31,8 @@ static enum error_code topic_find(struct request *req, struct slice name,
                                   const struct image_topic **topic) ON(NET)
 {
     enum error_code err = access_check(req, ACL_TOPIC, name, ACL_READ);
-    *topic = err == ERR_NONE ? image_find_topic(req->image, name) : NULL;
-    return err == ERR_NONE && *topic == NULL ? ERR_UNKNOWN_TOPIC_OR_PARTITION : err;
+    *topic = err == ERR_NONE ? image_find_topic(req->image, name) : nullptr;
+    return err == ERR_NONE && *topic == nullptr ? ERR_UNKNOWN_TOPIC_OR_PARTITION : err;
 }
 
 /* --- Alter --- */
@@ -59,7 +59,7 @@ static void topic_alter(struct request *req, const struct alter_share_group_offs
     const struct image_topic *topic;
     enum error_code err = topic_find(req, t->topic_name, &topic);
     out->topic_name = t->topic_name;
-    out->topic_id = topic != NULL ? topic->id : UUID_ZERO;
+    out->topic_id = topic != nullptr ? topic->id : UUID_ZERO;
     out->partitions =
         alter_share_group_offsets_partition_result_array(&req->arena, t->partitions_count);
     FOR_EACH (p, t->partitions, t->partitions_count) {
@@ -67,7 +67,7 @@ static void topic_alter(struct request *req, const struct alter_share_group_offs
             &out->partitions[out->partitions_count++];
         o->partition_index = p->partition_index;
         o->error_code = (int16_t)err;
-        if (err == ERR_NONE && image_find_partition(topic, p->partition_index) == NULL)
+        if (err == ERR_NONE && image_find_partition(topic, p->partition_index) == nullptr)
             o->error_code = ERR_UNKNOWN_TOPIC_OR_PARTITION;
         if (o->error_code == ERR_UNKNOWN_TOPIC_OR_PARTITION)
             o->error_message = NO_PARTITION;
@@ -91,7 +91,7 @@ static bool lowers_a_copy(struct request *req, struct slice group, const struct 
     FOR_EACH (s, c->shares, c->shares_count) {
         const struct image_share *row =
             image_find_share(req->image, group, s->topic_id, s->partition);
-        if (row != NULL && s->start_offset < row->start_offset &&
+        if (row != nullptr && s->start_offset < row->start_offset &&
             queue_is_copy(req->parts->services, req->image, group,
                           image_find_topic_by_id(req->image, s->topic_id)))
             return true;
@@ -106,7 +106,7 @@ HANDLER(alter_share_group_offsets)
         return;
     size_t count = 0;
     FOR_EACH (t, in->topics, in->topics_count) {
-        if (image_find_topic(req->image, t->topic_name) == NULL && request_catch_up(req))
+        if (image_find_topic(req->image, t->topic_name) == nullptr && request_catch_up(req))
             return;
         count += (size_t)t->partitions_count;
     }
@@ -165,12 +165,12 @@ HANDLER(delete_share_group_offsets)
         const struct image_topic *topic;
         o->topic_name = t->topic_name;
         o->error_code = (int16_t)topic_find(req, t->topic_name, &topic);
-        if (topic != NULL && map_find(&used, MAP_KEY(topic->id)) != NULL) {
+        if (topic != nullptr && map_find(&used, MAP_KEY(topic->id)) != nullptr) {
             o->topic_id = c.topic_ids[c.topic_ids_count++] = topic->id;
         } else if (o->error_code != ERR_TOPIC_AUTHORIZATION_FAILED) {
             o->error_code = ERR_UNKNOWN_TOPIC_OR_PARTITION;
             o->error_message =
-                topic != NULL ? SLICE("The group has no offsets in this topic.") : NO_PARTITION;
+                topic != nullptr ? SLICE("The group has no offsets in this topic.") : NO_PARTITION;
         }
     }
     map_deinit(&used);

@@ -56,7 +56,7 @@ static void one(struct request *req, int32_t i)
     out->error_code = (int16_t)check(req, out->group_id);
     if (out->error_code == ERR_NONE)
         groups_streams_describe(req->node->groups, &req->arena, out);
-    if (out->topology != NULL && !may_see(req, out->topology)) {
+    if (out->topology != nullptr && !may_see(req, out->topology)) {
         streams_group_describe_group_init(out);
         out->group_id = in->group_ids[i];
         out->error_code = ERR_TOPIC_AUTHORIZATION_FAILED;

@@ -156,7 +156,7 @@ struct names {
 static void name_check(struct request *req, struct slice name, struct names *names)
 {
     thread_assert(&NET);
-    if (topic_allows(topic_kind_of_name(name), TOPIC_USE_IN_STREAMS, NULL) != ERR_NONE)
+    if (topic_allows(topic_kind_of_name(name), TOPIC_USE_IN_STREAMS, nullptr) != ERR_NONE)
         list_add(&names->internal, ",", name);
     else if (!topic_name_valid(name))
         list_add(&names->invalid, ",", names->invalid.size + name.size > 0 ? name : SLICE("\"\""));
@@ -201,7 +201,7 @@ HANDLER(streams_group_heartbeat)
     enum error_code err = streams_enabled(req->image)
                               ? access_check(req, ACL_GROUP, in->group_id, ACL_READ)
                               : ERR_UNSUPPORTED_VERSION;
-    if (err == ERR_NONE && in->topology != NULL)
+    if (err == ERR_NONE && in->topology != nullptr)
         err = names_check(req, in->topology, &message);
     if (err == ERR_NONE)
         err = streams_request_check(in, &req->arena, &message);

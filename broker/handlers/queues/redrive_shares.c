@@ -15,16 +15,17 @@ static void redriven(void *arg, enum error_code err, int32_t reopened)
     out->error_code = (int16_t)err;
     out->reopened = reopened;
     out->found = err == ERR_NONE ? in->sought_count : 0;
-    request_resume(req, NULL, NULL);
+    request_resume(req, nullptr, nullptr);
 }
 
 HANDLER(redrive_shares)
 {
     thread_assert(&NET);
     const struct image_topic *topic =
-        req->image != NULL ? image_find_topic_by_id(req->image, in->topic_id) : NULL;
+        req->image != nullptr ? image_find_topic_by_id(req->image, in->topic_id) : nullptr;
     if (access_refuses(req, ACL_GROUP, in->group_id, ACL_READ, &out->error_code) ||
-        (topic != NULL && access_refuses(req, ACL_TOPIC, topic->name, ACL_READ, &out->error_code)))
+        (topic != nullptr &&
+         access_refuses(req, ACL_TOPIC, topic->name, ACL_READ, &out->error_code)))
         return;
     bool seeks = in->sought_count > 0;
     int32_t count = seeks ? in->sought_count : in->offsets_count;
@@ -34,9 +35,9 @@ HANDLER(redrive_shares)
         request_reply(req);
         return;
     }
-    if (topic == NULL)
+    if (topic == nullptr)
         out->error_code = ERR_UNKNOWN_TOPIC_ID;
-    else if (image_find_partition(topic, in->partition) == NULL)
+    else if (image_find_partition(topic, in->partition) == nullptr)
         out->error_code = ERR_UNKNOWN_TOPIC_OR_PARTITION;
     else if (count > OFFSETS_MAX || (seeks && in->offsets_count > 0))
         out->error_code = ERR_INVALID_REQUEST;

@@ -9,10 +9,10 @@ static void answer(struct request *req)
     struct share_acknowledge_response *out = req->out;
     size_t count = (size_t)c->named_count;
     struct share_acknowledge_partition_result *o = arena_need(&req->arena, sizeof(*o) * count);
-    struct share_acknowledge_topic_result *t = NULL;
+    struct share_acknowledge_topic_result *t = nullptr;
     out->responses = arena_need(&req->arena, sizeof(*t) * count);
     FOR_EACH (n, c->named, c->named_count) {
-        if (t == NULL || !uuid_equal(t->topic_id, n->id.topic_id)) {
+        if (t == nullptr || !uuid_equal(t->topic_id, n->id.topic_id)) {
             t = &out->responses[out->responses_count++];
             *t = (struct share_acknowledge_topic_result){n->id.topic_id, o, 0};
         }
@@ -44,7 +44,7 @@ HANDLER(share_acknowledge)
                               ? ERR_INVALID_SHARE_SESSION_EPOCH
                               : share_call_begin(c);
     if (err != ERR_NONE)
-        share_call_fail(req, err, NULL, &out->error_message);
+        share_call_fail(req, err, nullptr, &out->error_message);
     else
         share_call_acknowledge(c, answer);
 }

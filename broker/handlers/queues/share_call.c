@@ -20,11 +20,11 @@ bool share_call_refuses(struct request *req, struct slice group, struct slice me
                         struct slice *message)
 {
     if (!shares_enabled(req->image))
-        share_call_fail(req, ERR_UNSUPPORTED_VERSION, NULL, message);
+        share_call_fail(req, ERR_UNSUPPORTED_VERSION, nullptr, message);
     else if (slice_is_null(group))
         share_call_fail(req, ERR_INVALID_REQUEST, "The request has no group id.", message);
     else if (!access_allowed(req, ACL_GROUP, group, ACL_READ))
-        share_call_fail(req, ERR_GROUP_AUTHORIZATION_FAILED, NULL, message);
+        share_call_fail(req, ERR_GROUP_AUTHORIZATION_FAILED, nullptr, message);
     else if (member.size == 0 || member.size > MEMBER_ID_SIZE_MAX)
         share_call_fail(req, ERR_INVALID_REQUEST, "A member id has 1 to 36 characters.", message);
     else
@@ -64,7 +64,7 @@ enum error_code share_call_begin(struct share_call *c)
     struct request *req = c->req;
     if (c->named_count > 1)
         qsort(c->named, (size_t)c->named_count, sizeof(*c->named), session_partition_compare);
-    if (c->session.caller != NULL) {
+    if (c->session.caller != nullptr) {
         struct session_partition *added =
             arena_need(&req->arena, sizeof(*added) * (size_t)c->named_count);
         for (int32_t i = 0; i < c->named_count; i++)
@@ -83,12 +83,12 @@ enum error_code share_call_place(const struct share_call *c, struct session_part
     struct request *req = c->req;
     const struct image_topic *topic = image_find_topic_by_id(req->image, id.topic_id);
     *out = (struct share_place){0};
-    if (topic == NULL)
+    if (topic == nullptr)
         return ERR_UNKNOWN_TOPIC_ID;
     if (!access_allowed(req, ACL_TOPIC, topic->name, ACL_READ))
         return ERR_TOPIC_AUTHORIZATION_FAILED;
     const struct image_partition *p = image_find_partition(topic, id.index);
-    if (p == NULL)
+    if (p == nullptr)
         return ERR_UNKNOWN_TOPIC_OR_PARTITION;
     out->row = image_find_share(req->image, c->session.group, id.topic_id, id.index);
     out->leads = p->leader == req->node->self.id;
@@ -121,10 +121,10 @@ static enum error_code acknowledge(struct share_call *c, struct share_named *n) 
     if (err != ERR_NONE || n->acks_count == 0)
         return err;
     struct queue *q =
-        place.row != NULL ? queues_find(c->req->node->subsystems.queues, place.row) : NULL;
-    if (q == NULL)
-        return place.leads && place.row == NULL ? ERR_UNKNOWN_TOPIC_OR_PARTITION
-                                                : ERR_NOT_LEADER_OR_FOLLOWER;
+        place.row != nullptr ? queues_find(c->req->node->subsystems.queues, place.row) : nullptr;
+    if (q == nullptr)
+        return place.leads && place.row == nullptr ? ERR_UNKNOWN_TOPIC_OR_PARTITION
+                                                   : ERR_NOT_LEADER_OR_FOLLOWER;
     c->lock_ms = queue_lock_ms(q);
     n->wait.done = one_stored;
     atomic_fetch_add(&c->open, 1);
@@ -142,7 +142,7 @@ void share_call_acknowledge(struct share_call *c, void (*stored)(struct request 
     atomic_store(&c->open, 1);
     FOR_EACH (n, c->named, c->named_count) {
         enum error_code err =
-            n->acks_count > 0 || c->session.caller == NULL ? acknowledge(c, n) : ERR_NONE;
+            n->acks_count > 0 || c->session.caller == nullptr ? acknowledge(c, n) : ERR_NONE;
         if (err != ERR_NONE)
             n->error = err;
     }

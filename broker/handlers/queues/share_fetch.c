@@ -59,7 +59,7 @@ struct fetch_round {
 
 static void part_leave(struct part *p)
 {
-    if (p->queue != NULL)
+    if (p->queue != nullptr)
         queue_leave(p->queue, &p->seat);
 }
 
@@ -126,7 +126,7 @@ static void answer(struct request *req, struct fetch_state *st) ON(NET)
     parts_leave(st);
     FOR_EACH (p, st->parts, st->parts_count)
         queue_unref(p->queue);
-    if (st->timer != NULL)
+    if (st->timer != nullptr)
         event_free(st->timer);
     results_fill(st);
     out->node_endpoints = leader_hints_endpoints(&st->call.hints, req, &out->node_endpoints_count);
@@ -141,23 +141,24 @@ static void part_find(struct fetch_state *st, int32_t i, struct fetch_round *rou
     struct part *p = &st->parts[i];
     struct share_place place;
     enum error_code err = share_call_place(&st->call, st->call.view.partitions[i], &place);
-    struct queue *q =
-        place.row != NULL ? queues_find(st->call.req->node->subsystems.queues, place.row) : NULL;
+    struct queue *q = place.row != nullptr
+                          ? queues_find(st->call.req->node->subsystems.queues, place.row)
+                          : nullptr;
     if (q != p->queue)
         part_leave(p);
     queue_unref(p->queue);
     p->queue = q;
-    if (q != NULL)
+    if (q != nullptr)
         st->call.lock_ms = queue_lock_ms(q);
-    p->starting = q != NULL && queue_is_starting(q, &p->seat);
+    p->starting = q != nullptr && queue_is_starting(q, &p->seat);
     round->starting = round->starting || p->starting;
-    if (err == ERR_NONE && q == NULL && !place.leads)
+    if (err == ERR_NONE && q == nullptr && !place.leads)
         err = ERR_NOT_LEADER_OR_FOLLOWER;
     round->failed = round->failed || err != ERR_NONE;
-    if (err == ERR_NONE && q == NULL) {
+    if (err == ERR_NONE && q == nullptr) {
         /* Apache Kafka gives this error if the group has never joined. */
-        err = place.row == NULL ? ERR_UNKNOWN_SERVER_ERROR : ERR_NONE;
-        round->coming = round->coming || place.row != NULL;
+        err = place.row == nullptr ? ERR_UNKNOWN_SERVER_ERROR : ERR_NONE;
+        round->coming = round->coming || place.row != nullptr;
         round->unsure = true;
     }
     p->result = (struct share_fetch_partition_result){.error_code = (int16_t)err};
@@ -201,7 +202,7 @@ static void parts_take(struct request *req, struct fetch_state *st, struct fetch
         struct part *p = &st->parts[(turn + i) % st->parts_count];
         if (round->records >= in->max_records || round->bytes >= most)
             break;
-        if (p->queue == NULL)
+        if (p->queue == nullptr)
             continue;
         struct queue_ask ask = {.wish = {.holder = st->call.view.holder,
                                          .records_max = in->max_records - round->records,
@@ -212,7 +213,7 @@ static void parts_take(struct request *req, struct fetch_state *st, struct fetch
                                 .trim_bytes_max = trim_bytes,
                                 .reading_since_ms =
                                     st->loads == 0 ? conn_reading_since_ms(req->conn) : 0,
-                                .cold = st->loads < LOADS_MAX ? &st->cold : NULL};
+                                .cold = st->loads < LOADS_MAX ? &st->cold : nullptr};
         enum error_code err = queue_take(p->queue, &p->seat, &ask, &got);
         p->result.error_code = (int16_t)(got.unsure ? ERR_NOT_LEADER_OR_FOLLOWER : err);
         round->failed = round->failed || err != ERR_NONE;
@@ -236,7 +237,7 @@ static bool has_too_little(const struct request *req, const struct fetch_state *
     const struct share_fetch_request *in = req->in;
     int64_t missing = in->min_bytes > 1 ? MIN(in->min_bytes, bytes_most(req, st)) : 0;
     for (int32_t i = 0; i < st->parts_count && missing > 0; i++)
-        missing -= st->parts[i].queue != NULL ? queue_bytes_ready(st->parts[i].queue) : 0;
+        missing -= st->parts[i].queue != nullptr ? queue_bytes_ready(st->parts[i].queue) : 0;
     return missing > 0;
 }
 
@@ -257,7 +258,8 @@ static void round_again(struct request *req, void *arg)
 /* Runs on any thread. */
 static void woken(struct queue_caller *caller)
 {
-    request_resume(CONTAINER_OF(caller, struct fetch_state, caller)->call.req, round_again, NULL);
+    request_resume(CONTAINER_OF(caller, struct fetch_state, caller)->call.req, round_again,
+                   nullptr);
 }
 
 static void on_timer(evutil_socket_t fd, short what, void *arg)
@@ -269,9 +271,9 @@ static void on_timer(evutil_socket_t fd, short what, void *arg)
 static void park(struct request *req, struct fetch_state *st, int64_t ms) ON(NET)
 {
     struct timeval after = {.tv_sec = ms / 1000, .tv_usec = ms % 1000 * 1000};
-    if (st->timer == NULL)
+    if (st->timer == nullptr)
         st->timer = evtimer_new(req->thread->base, on_timer, &st->caller);
-    CHECK(st->timer != NULL && event_add(st->timer, &after) == 0);
+    CHECK(st->timer != nullptr && event_add(st->timer, &after) == 0);
     request_hold(req);
     queue_caller_park(&st->caller);
 }
@@ -285,15 +287,15 @@ static void load_for_request(void *arg)
 {
     struct fetch_state *st = arg;
     cold_reads_load(st->cold);
-    st->cold = NULL;
-    request_resume(st->call.req, round_again, NULL);
+    st->cold = nullptr;
+    request_resume(st->call.req, round_again, nullptr);
 }
 
 /* Has the round's missing pages loaded. Returns true if the request waits for that. */
 static bool load_start(struct request *req, struct fetch_state *st, const struct fetch_round *round)
     ON(NET)
 {
-    if (st->cold == NULL)
+    if (st->cold == nullptr)
         return false;
     struct work_queue *offload = work_queue_for(req->parts->net->offload, cold_reads_dir(st->cold));
     if (round->records > 0) {
@@ -382,7 +384,7 @@ static void acknowledged(struct request *req)
     FOR_EACH (p, st->parts, st->parts_count)
         p->seat.caller = &st->caller;
     st->quota = request_quota(req, QUOTA_FETCH);
-    round_again(req, NULL);
+    round_again(req, nullptr);
 }
 
 static void forgotten_read(struct share_call *c, struct request *req,
@@ -412,7 +414,7 @@ static const char *fault_of(const struct share_fetch_request *in, const struct s
         return "The acquire mode is not known.";
     if (in->share_session_epoch == SESSION_EPOCH_OPEN && c->has_acks)
         return "The request that opens a session cannot acknowledge records.";
-    return NULL;
+    return nullptr;
 }
 
 static void refuse_session(struct request *req)
@@ -442,7 +444,7 @@ HANDLER(share_fetch)
     st->caller.wake = woken;
     st->deadline_ms = clock_monotonic_ms() + MAX(in->max_wait_ms, 0);
     const char *fault = fault_of(in, c);
-    enum error_code err = fault != NULL ? ERR_INVALID_REQUEST : share_call_begin(c);
+    enum error_code err = fault != nullptr ? ERR_INVALID_REQUEST : share_call_begin(c);
     if (err == ERR_SHARE_SESSION_LIMIT_REACHED) /* the client would ask again at once */
         request_when_any(req, in->max_wait_ms, refuse_session);
     else if (err != ERR_NONE)

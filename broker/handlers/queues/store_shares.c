@@ -7,7 +7,7 @@
 
 static void served(void *arg)
 {
-    request_resume(arg, NULL, NULL);
+    request_resume(arg, nullptr, nullptr);
 }
 
 HANDLER(store_shares)

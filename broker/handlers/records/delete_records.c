@@ -16,9 +16,9 @@
 static enum error_code check_topic(struct request *req, const struct image_topic *topic)
 {
     struct config_node node = topic_config_node(&req->node->config);
-    if (topic == NULL)
+    if (topic == nullptr)
         return ERR_UNKNOWN_TOPIC_OR_PARTITION;
-    enum error_code err = topic_allows(topic_kind_of(topic), TOPIC_DELETE_RECORDS, NULL);
+    enum error_code err = topic_allows(topic_kind_of(topic), TOPIC_DELETE_RECORDS, nullptr);
     if (err != ERR_NONE)
         return err;
     /* Deleting is allowed for a topic with an empty cleanup.policy. */
@@ -101,7 +101,8 @@ HANDLER(delete_records)
     out->topics_count = in->topics_count;
     for (int i = 0; i < in->topics_count; i++) {
         const struct delete_records_topic *t = &in->topics[i];
-        const struct image_topic *topic = req->image ? image_find_topic(req->image, t->name) : NULL;
+        const struct image_topic *topic =
+            req->image ? image_find_topic(req->image, t->name) : nullptr;
         struct delete_records_topic_result *o = &out->topics[i];
         enum error_code refusal = access_check(req, ACL_TOPIC, t->name, ACL_DELETE);
         o->name = t->name;

@@ -43,7 +43,7 @@
 static struct replica *replica_of(const struct request *req, const struct fetch_want *w)
 {
     const struct image_topic *topic = fetch_topic_of(req, w);
-    return topic ? replicas_find(req->node->replicas, topic->id, w->partition) : NULL;
+    return topic ? replicas_find(req->node->replicas, topic->id, w->partition) : nullptr;
 }
 
 /* Ends the use of the replicas that were read, and counts the bytes if they are sent. */
@@ -51,12 +51,12 @@ static void sources_release(const struct fetch_state *st, bool sent)
 {
     enum traffic_kind kind = st->replica_id < 0 ? TRAFFIC_BYTES_OUT : TRAFFIC_REPLICA_BYTES_OUT;
     for (int i = 0; i < st->plan.count; i++) {
-        if (st->sources[i] == NULL)
+        if (st->sources[i] == nullptr)
             continue;
-        if (sent && st->found[i].records.file != NULL)
+        if (sent && st->found[i].records.file != nullptr)
             traffic_add(st->sources[i]->traffic, kind, (uint64_t)st->found[i].records.file->size);
         replica_unref(st->sources[i]);
-        st->sources[i] = NULL;
+        st->sources[i] = nullptr;
     }
 }
 
@@ -64,9 +64,9 @@ static void reads_release(const struct fetch_state *st)
 {
     for (int i = 0; i < st->plan.count; i++) {
         struct records *records = &st->found[i].records;
-        if (records->file != NULL)
+        if (records->file != nullptr)
             records->file->release(records->file->owner);
-        records->file = NULL;
+        records->file = nullptr;
     }
 }
 
@@ -94,7 +94,7 @@ static void topics_fill(struct request *req, const struct fetch_state *st,
 {
     struct fetch_response *out = req->out;
     out->responses = fetch_topic_result_array(&req->arena, st->plan.count);
-    struct fetch_topic_result *t = NULL;
+    struct fetch_topic_result *t = nullptr;
     /* The partitions that stay are moved together in `found`, so that an entry's are in one
      * piece. */
     int kept = 0;
@@ -103,7 +103,7 @@ static void topics_fill(struct request *req, const struct fetch_state *st,
             continue;
         const struct fetch_want *w = &st->plan.wants[i];
         st->found[kept] = st->found[i];
-        if (t == NULL || !slice_equal(t->topic, w->topic) ||
+        if (t == nullptr || !slice_equal(t->topic, w->topic) ||
             !uuid_equal(t->topic_id, w->topic_id)) {
             t = &out->responses[out->responses_count++];
             t->topic = w->topic;
@@ -123,10 +123,10 @@ static struct watch *watch_if_idle(const struct request *req, const struct fetch
     const struct fetch_want *w = &st->plan.wants[i];
     const struct fetch_partition_result *o = &st->found[i];
     bool known =
-        w->may_idle && o->records.file == NULL && o->high_watermark == w->told_high_watermark;
-    if (watcher == NULL || st->sources[i] == NULL || o->error_code != ERR_NONE ||
+        w->may_idle && o->records.file == nullptr && o->high_watermark == w->told_high_watermark;
+    if (watcher == nullptr || st->sources[i] == nullptr || o->error_code != ERR_NONE ||
         !(known || fetch_streams(st, w)))
-        return NULL;
+        return nullptr;
     struct partition_reader reader = {.fetch = fetch_position_of(st, w),
                                       .any_role = fetch_reads_any_role(req, st),
                                       .high_watermark = o->high_watermark,
@@ -143,8 +143,8 @@ static struct fetch_news news_of(const struct request *req, const struct fetch_s
     return (struct fetch_news){.error_code = (enum error_code)o->error_code,
                                .high_watermark = o->high_watermark,
                                .log_start_offset = o->log_start_offset,
-                               .records = o->records.file != NULL,
-                               .bytes = o->records.file != NULL ? o->records.file->size : 0,
+                               .records = o->records.file != nullptr,
+                               .bytes = o->records.file != nullptr ? o->records.file->size : 0,
                                .end = st->ends[i],
                                .watch = watch_if_idle(req, st, i, watcher),
                                .must_tell = o->diverging_epoch.end_offset >= 0 ||
@@ -189,7 +189,7 @@ static void reply_and_go_on(struct request *req, const struct fetch_state *st)
     ((struct fetch_response *)req->out)->goes_on = true;
     request_hold(next);
     request_reply(req);
-    request_resume(next, successor_run, NULL);
+    request_resume(next, successor_run, nullptr);
 }
 
 static void answer(struct request *req, struct fetch_state *st, struct watcher *watcher)
@@ -264,7 +264,7 @@ static void check_and_answer(struct request *req)
         request_when_any(req, 0, check_and_answer);
         return;
     }
-    req->dropped = NULL;
+    req->dropped = nullptr;
     answer(req, st, watcher);
     watcher_unref(watcher);
 }
@@ -282,8 +282,8 @@ static void round_again(struct request *req)
         return;
     }
     struct image *newest =
-        access_is_checked(req) && st->replica_id < 0 ? quorum_image(req->node->quorum) : NULL;
-    if (newest != NULL) {
+        access_is_checked(req) && st->replica_id < 0 ? quorum_image(req->node->quorum) : nullptr;
+    if (newest != nullptr) {
         image_unref(req->image);
         req->image = newest;
     }
@@ -315,7 +315,7 @@ static void park_all(struct request *req, const struct fetch_state *st, struct w
             request_await_data(req, r, WAIT_COMMITTED_DATA, st->found[i].high_watermark);
     }
     sources_release(st, false);
-    if (watcher != NULL && !req->awaits_output)
+    if (watcher != nullptr && !req->awaits_output)
         request_await_watcher(req, watcher);
     request_when_any(req, wait_ms, round_again);
 }
@@ -336,7 +336,7 @@ static void plan_extend(struct request *req, struct fetch_state *st, struct fetc
     struct node *node = req->node;
     if (st->plan.kind == FETCH_INCREMENTAL) {
         round->watcher = fetch_sessions_extend(node->fetch_sessions, &req->arena, &st->plan);
-        round->failed = round->watcher == NULL;
+        round->failed = round->watcher == nullptr;
     }
     if (st->capacity == st->plan.capacity)
         return;
@@ -365,7 +365,7 @@ static void load_for_request(void *arg)
     struct request *req = arg;
     const struct fetch_state *st = req->state;
     cold_reads_load(st->cold);
-    request_resume(req, loaded, NULL);
+    request_resume(req, loaded, nullptr);
 }
 
 static void load(void *cold)
@@ -377,7 +377,7 @@ static void load(void *cold)
 static bool load_start(struct request *req, struct fetch_state *st, const struct fetch_round *round)
 {
     thread_assert(&NET);
-    if (round->cold == NULL)
+    if (round->cold == nullptr)
         return false;
     struct work_queue *offload =
         work_queue_for(req->parts->net->offload, cold_reads_dir(round->cold));
@@ -460,7 +460,7 @@ static bool interrupt_former(struct request *req)
     struct fetch_state *st = former->state;
     if (former->handler != req->handler || former->replied)
         return true;
-    if (st == NULL)
+    if (st == nullptr)
         return false; /* that request itself waits for the one before it */
     if (st->replica_id < 0)
         return true;
@@ -478,7 +478,7 @@ static bool role_is_coming(const struct request *req, const struct fetch_state *
             continue;
         struct replica *r = replica_of(req, w);
         coming++;
-        missing += r == NULL;
+        missing += r == nullptr;
         replica_unref(r);
     }
     return coming > 0 && (st->replica_id < 0 || missing <= NEW_LOGS_AWAITED);
@@ -498,7 +498,7 @@ static enum error_code begin(struct request *req, const struct fetch_request *in
         st->poses = true;
         st->replica_id = -1;
     }
-    bool checked = st->replica_id < 0 && req->image != NULL && access_is_checked(req);
+    bool checked = st->replica_id < 0 && req->image != nullptr && access_is_checked(req);
     struct fetch_terms terms = {.payer = conn_payer(req->conn),
                                 .version = req->header.api_version,
                                 .replica_id = st->replica_id,
@@ -538,7 +538,7 @@ static void former_answered(struct request *req, void *arg)
 static void serve(struct request *req)
 {
     struct fetch_response *out = req->out;
-    if (req->state == NULL) {
+    if (req->state == nullptr) {
         /* The previous request waits for a role. It would lose its session if this one began. */
         if (req->conn->roles_awaited > 0 && !req->roles_awaited) {
             request_when_roles(req, serve);
@@ -547,7 +547,7 @@ static void serve(struct request *req)
         /* The answer to the previous request may find that the connection is broken. */
         request_hold(req);
         if (!interrupt_former(req)) {
-            request_resume(req, former_answered, NULL);
+            request_resume(req, former_answered, nullptr);
             return;
         }
         if (!request_unhold(req))

@@ -9,16 +9,16 @@ static void found_shorten(struct request *req, struct fetch_state *st, int i, en
     struct fetch_partition_result *o = &st->found[i];
     *o->records.file = st->reads[i].range;
     if (o->records.file->size == 0)
-        o->records.file = NULL;
+        o->records.file = nullptr;
     st->ends[i] = (struct read_end){0};
     if (fetch_streams(st, &st->plan.wants[i]))
         o->stream.next_offset =
-            o->records.file != NULL ? 0 : fetch_read_offset(st, &st->plan.wants[i]);
+            o->records.file != nullptr ? 0 : fetch_read_offset(st, &st->plan.wants[i]);
     if (err == ERR_NONE)
         return;
     fetch_refuse(req, o, err);
     replica_unref(st->sources[i]);
-    st->sources[i] = NULL;
+    st->sources[i] = nullptr;
 }
 
 bool fetch_check(struct request *req, struct fetch_state *st, int64_t bytes)
@@ -26,7 +26,7 @@ bool fetch_check(struct request *req, struct fetch_state *st, int64_t bytes)
     for (int i = 0; i < st->plan.count; i++) {
         const struct file_range *file = st->found[i].records.file;
         struct log_read *read = &st->reads[i];
-        if (file == NULL || read->unchecked_size == 0)
+        if (file == nullptr || read->unchecked_size == 0)
             continue;
         if (bytes <= 0)
             return false;

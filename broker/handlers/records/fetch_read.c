@@ -19,8 +19,8 @@
 
 const struct image_topic *fetch_topic_of(const struct request *req, const struct fetch_want *w)
 {
-    if (req->image == NULL)
-        return NULL;
+    if (req->image == nullptr)
+        return nullptr;
     return req->header.api_version >= BY_ID_VERSION
                ? image_find_topic_by_id(req->image, w->topic_id)
                : image_find_topic(req->image, w->topic);
@@ -56,7 +56,7 @@ static void aborted_fill(struct request *req, struct aborted_list *list,
     size_t count = list->items.count;
     if (count > 0) {
         o->aborted_transactions = fetch_aborted_transaction_array(&req->arena, (int32_t)count);
-        CHECK(o->aborted_transactions != NULL);
+        CHECK(o->aborted_transactions != nullptr);
         memcpy(o->aborted_transactions, list->items.items, sizeof(*list->items.items) * count);
         qsort(o->aborted_transactions, count, sizeof(*o->aborted_transactions), by_first_offset);
         o->aborted_transactions_count = (int32_t)count;
@@ -85,7 +85,7 @@ static void read_fill(struct request *req, const struct partition_read *read,
     /* A read ends with its segment or its piece of the store, so waiting would add nothing. */
     round->failed = round->failed || read->log.is_behind || read->log.tiered_end > 0;
     round->bytes += file->size;
-    round->memory_bytes += file->bytes != NULL ? file->size : 0;
+    round->memory_bytes += file->bytes != nullptr ? file->size : 0;
     round->bytes_left -= (int32_t)MIN(round->bytes_left, file->size + aborted);
 }
 
@@ -154,7 +154,7 @@ static struct replica_read read_wanted(const struct request *req, const struct f
         .memory_max = MEMORY_BYTES_MAX - round->memory_bytes,
         .near = st->near.ids,
         .near_count = st->near.count,
-        .aborted = in->isolation_level == 1 ? aborted_add : NULL,
+        .aborted = in->isolation_level == 1 ? aborted_add : nullptr,
     };
 }
 
@@ -355,11 +355,11 @@ static enum error_code want_check(struct request *req, const struct fetch_state 
     bool deleted = w->was_known && st->replica_id < 0;
     if (st->poses)
         return ERR_TOPIC_AUTHORIZATION_FAILED;
-    if (topic == NULL && by_id)
+    if (topic == nullptr && by_id)
         return deleted ? ERR_NONE : ERR_UNKNOWN_TOPIC_ID;
     if (st->replica_id >= 0)
         return ERR_NONE;
-    return access_check(req, ACL_TOPIC, topic != NULL ? topic->name : w->topic, ACL_READ);
+    return access_check(req, ACL_TOPIC, topic != nullptr ? topic->name : w->topic, ACL_READ);
 }
 
 void fetch_read_all(struct request *req, struct fetch_state *st, struct fetch_round *round)

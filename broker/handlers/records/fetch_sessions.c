@@ -99,7 +99,7 @@ static bool is_too_long(struct slice topic)
 static void activate(struct fetch_session *s, struct remembered *r)
 {
     watch_end(r->watch);
-    r->watch = NULL;
+    r->watch = nullptr;
     if (!list_is_linked(&r->link))
         list_push_back(&s->active, &r->link);
 }
@@ -109,7 +109,7 @@ static void session_set(struct fetch_session *s, struct buffer *scratch,
 {
     struct slice key = key_of(scratch, want->topic, want->topic_id, s->by_id, want->partition);
     struct remembered *r = map_find(&s->partitions, key);
-    if (r == NULL) {
+    if (r == nullptr) {
         size_t size = s->by_id ? 0 : want->topic.size;
         r = mem_zalloc(sizeof(*r) + size);
         if (size > 0)
@@ -134,7 +134,7 @@ static void session_set(struct fetch_session *s, struct buffer *scratch,
 static void session_forget(struct fetch_session *s, struct slice key)
 {
     struct remembered *r = map_remove(&s->partitions, key);
-    if (r == NULL)
+    if (r == nullptr)
         return;
     watch_end(r->watch);
     list_remove(&r->link);
@@ -159,7 +159,7 @@ static void session_free(struct fetch_session *s)
 static void session_remove(struct fetch_sessions *fs, int32_t id)
 {
     struct fetch_session *s = map_remove(&fs->sessions, MAP_KEY(id));
-    if (s == NULL)
+    if (s == nullptr)
         return;
     fs->bytes -= s->bytes;
     session_free(s);
@@ -167,7 +167,7 @@ static void session_remove(struct fetch_sessions *fs, int32_t id)
 
 void fetch_sessions_free(struct fetch_sessions *fs)
 {
-    if (fs == NULL)
+    if (fs == nullptr)
         return;
     MAP_FOR_EACH (entry, &fs->sessions)
         session_free(entry->value);
@@ -245,7 +245,7 @@ ORDER_BY(by_turn, struct fetch_want, turn)
 static void plan_from_session(struct fetch_session *s, struct arena *arena, struct fetch_plan *plan)
 {
     int count = 0;
-    for (struct remembered *r; (r = watcher_take(s->watcher)) != NULL;)
+    for (struct remembered *r; (r = watcher_take(s->watcher)) != nullptr;)
         activate(s, r);
     LIST_FOR_EACH (r, &s->active, struct remembered, link)
         count++;
@@ -310,7 +310,7 @@ static enum error_code session_find(const struct fetch_sessions *fs, int32_t id,
                                     struct fetch_session **s)
 {
     *s = map_find(&fs->sessions, MAP_KEY(id));
-    if (*s == NULL || (*s)->ends)
+    if (*s == nullptr || (*s)->ends)
         return ERR_FETCH_SESSION_ID_NOT_FOUND;
     return (*s)->epoch != epoch ? ERR_INVALID_FETCH_SESSION_EPOCH : ERR_NONE;
 }
@@ -393,11 +393,11 @@ struct watcher *fetch_sessions_extend(struct fetch_sessions *fs, struct arena *a
     struct mutex *lock = stripes_get(&fs->locks, (uint32_t)plan->session_id);
     mutex_lock(lock);
     bool found = session_find(fs, plan->session_id, plan->epoch, &s) == ERR_NONE;
-    for (struct remembered *r; found && (r = watcher_take(s->watcher)) != NULL;) {
+    for (struct remembered *r; found && (r = watcher_take(s->watcher)) != nullptr;) {
         activate(s, r);
         plan_add(plan, arena, s, r);
     }
-    struct watcher *watcher = found ? watcher_ref(s->watcher) : NULL;
+    struct watcher *watcher = found ? watcher_ref(s->watcher) : nullptr;
     mutex_unlock(lock);
     return watcher;
 }
@@ -422,20 +422,20 @@ static bool has_room(const struct fetch_sessions *fs, size_t bytes)
  * sessions are all worth more. */
 static bool evict(struct fetch_sessions *fs, bool follower, size_t size, int64_t now_ms)
 {
-    struct fetch_session *oldest = NULL, *least = NULL;
+    struct fetch_session *oldest = nullptr, *least = nullptr;
     MAP_FOR_EACH (entry, &fs->sessions) {
         struct fetch_session *s = entry->value;
         bool settled = now_ms - s->created_ms > fs->options.eviction_ms;
-        if (oldest == NULL || s->used_ms < oldest->used_ms)
+        if (oldest == nullptr || s->used_ms < oldest->used_ms)
             oldest = s;
         /* A young session is kept, unless it is a consumer's and a follower needs the room. */
-        if ((settled || (follower && !s->follower)) && (least == NULL || less_worth(s, least)))
+        if ((settled || (follower && !s->follower)) && (least == nullptr || less_worth(s, least)))
             least = s;
     }
     struct fetch_session fresh = {.follower = follower, .partitions.count = size};
-    if (oldest != NULL && now_ms - oldest->used_ms > fs->options.eviction_ms)
+    if (oldest != nullptr && now_ms - oldest->used_ms > fs->options.eviction_ms)
         session_remove(fs, oldest->id);
-    else if (least != NULL && less_worth(least, &fresh))
+    else if (least != nullptr && less_worth(least, &fresh))
         session_remove(fs, least->id);
     else
         return false;
@@ -473,7 +473,7 @@ static int32_t session_open(struct fetch_sessions *fs, const struct fetch_plan *
     list_init(&s->active);
     do
         s->id = (int32_t)rng_below(&fs->rng, INT32_MAX) + 1;
-    while (map_find(&fs->sessions, MAP_KEY(s->id)) != NULL);
+    while (map_find(&fs->sessions, MAP_KEY(s->id)) != nullptr);
     struct buffer scratch = {0};
     for (int i = 0; i < plan->count; i++)
         session_set(s, &scratch, &plan->wants[i]);
@@ -501,9 +501,9 @@ static bool note(struct remembered *r, const struct fetch_news *n)
 /* Takes the partition out of the next plans, if it has a watch or waits for the follower. */
 static void rest(struct fetch_session *s, bool streams, struct remembered *r, struct fetch_news *n)
 {
-    if (n->watch != NULL && (!n->include || streams)) {
+    if (n->watch != nullptr && (!n->include || streams)) {
         r->watch = n->watch;
-        n->watch = NULL;
+        n->watch = nullptr;
         watch_set_owner(r->watch, r);
         list_remove(&r->link);
     } else if (streams && (n->error_code != ERR_NONE || n->must_tell ||
@@ -521,8 +521,8 @@ static void news_note(struct fetch_session *s, const struct fetch_plan *plan,
         const struct fetch_want *want = &plan->wants[i];
         struct slice key = key_of(&scratch, want->topic, want->topic_id, s->by_id, want->partition);
         struct remembered *r = map_find(&s->partitions, key);
-        news[i].include = r == NULL || note(r, &news[i]);
-        if (r == NULL)
+        news[i].include = r == nullptr || note(r, &news[i]);
+        if (r == nullptr)
             continue;
         r->want.was_sent = s->follower && news[i].records;
         if (r->want.was_sent)
@@ -558,7 +558,7 @@ enum error_code fetch_sessions_end(struct fetch_sessions *fs, const struct fetch
     for (int i = 0; i < plan->count; i++) {
         news[i].include = news[i].include || plan->kind != FETCH_INCREMENTAL;
         watch_end(news[i].watch);
-        news[i].watch = NULL;
+        news[i].watch = nullptr;
     }
     return err;
 }

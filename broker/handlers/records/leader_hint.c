@@ -6,7 +6,7 @@
 static void image_renew(struct request *req)
 {
     struct image *newest = quorum_image(req->parts->quorum);
-    if (newest == NULL)
+    if (newest == nullptr)
         return;
     image_unref(req->image);
     req->image = newest;
@@ -26,13 +26,13 @@ void leader_hints_find(struct leader_hints *hints, struct request *req, struct s
 {
     *out = (struct current_leader){.leader_id = -1, .leader_epoch = -1};
     image_renew(req);
-    if (req->image == NULL)
+    if (req->image == nullptr)
         return;
     const struct image_topic *now = uuid_is_zero(topic_id)
                                         ? image_find_topic(req->image, topic)
                                         : image_find_topic_by_id(req->image, topic_id);
     const struct image_partition *p = image_find_partition(now, index);
-    if (p == NULL || p->leader < 0)
+    if (p == nullptr || p->leader < 0)
         return;
     *out = (struct current_leader){.leader_id = p->leader, .leader_epoch = p->leader_epoch};
     note(hints, p->leader);
@@ -46,7 +46,7 @@ struct node_endpoint *leader_hints_endpoints(const struct leader_hints *hints, s
     for (int i = 0; i < hints->count; i++) {
         const struct image_broker *b = image_find_broker(req->image, hints->leaders[i]);
         struct node_endpoint *e = &endpoints[*count];
-        if (b == NULL || !request_endpoint(req, b, &e->host, &e->port))
+        if (b == nullptr || !request_endpoint(req, b, &e->host, &e->port))
             continue;
         e->node_id = b->node_id;
         e->rack = b->rack;

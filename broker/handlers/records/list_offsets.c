@@ -83,7 +83,7 @@ static enum error_code as_known(enum error_code err, int16_t version)
 
 static bool role_is_coming(const struct request *req, const struct list_offsets_request *in)
 {
-    for (int i = 0; req->image != NULL && i < in->topics_count; i++) {
+    for (int i = 0; req->image != nullptr && i < in->topics_count; i++) {
         const struct image_topic *topic = image_find_topic(req->image, in->topics[i].name);
         for (int k = 0; k < in->topics[i].partitions_count; k++)
             if (request_role_is_coming(req, topic, in->topics[i].partitions[k].partition_index))
@@ -113,7 +113,7 @@ static struct asked_topic *note_all(struct request *req, const struct list_offse
         if (all[i].refusal != ERR_NONE)
             continue;
         const struct asked_topic *same = map_put(&names, t->name, &all[i]);
-        all[i].number = same != NULL ? same->number : i;
+        all[i].number = same != nullptr ? same->number : i;
         FOR_EACH (p, t->partitions, t->partitions_count) {
             int32_t key[] = {all[i].number, p->partition_index};
             named_note(named, MAP_KEY(key));
@@ -176,7 +176,8 @@ HANDLER(list_offsets)
     out->topics_count = in->topics_count;
     for (int i = 0; i < in->topics_count; i++) {
         const struct list_offsets_topic *t = &in->topics[i];
-        const struct image_topic *topic = req->image ? image_find_topic(req->image, t->name) : NULL;
+        const struct image_topic *topic =
+            req->image ? image_find_topic(req->image, t->name) : nullptr;
         struct list_offsets_topic_result *o = &out->topics[i];
         o->name = t->name;
         o->partitions = list_offsets_partition_result_array(&req->arena, t->partitions_count);

@@ -24,7 +24,7 @@ static enum error_code look_up(struct request *req, const struct image_topic *to
 static bool role_is_coming(const struct request *req,
                            const struct offset_for_leader_epoch_request *in)
 {
-    for (int i = 0; req->image != NULL && i < in->topics_count; i++) {
+    for (int i = 0; req->image != nullptr && i < in->topics_count; i++) {
         const struct image_topic *topic = image_find_topic(req->image, in->topics[i].topic);
         for (int k = 0; k < in->topics[i].partitions_count; k++)
             if (request_role_is_coming(req, topic, in->topics[i].partitions[k].partition))
@@ -46,7 +46,7 @@ HANDLER(offset_for_leader_epoch)
     for (int i = 0; i < in->topics_count; i++) {
         const struct offset_for_leader_epoch_topic *t = &in->topics[i];
         const struct image_topic *topic =
-            req->image ? image_find_topic(req->image, t->topic) : NULL;
+            req->image ? image_find_topic(req->image, t->topic) : nullptr;
         struct offset_for_leader_epoch_topic_result *o = &out->topics[i];
         enum error_code err = all ? ERR_NONE : access_check(req, ACL_TOPIC, t->topic, ACL_DESCRIBE);
         o->topic = t->topic;

@@ -189,11 +189,11 @@ static void check_at(struct request *req, int64_t now_ms, struct produce_scratch
                      struct checked *c)
 {
     c->now_ms = now_ms;
-    if (scratch->validation != NULL)
+    if (scratch->validation != nullptr)
         validation_begin(scratch->validation, c->topic, &c->rules);
     c->err = validate_produce(c->in->records, &c->rules, c->now_ms, &req->arena, &scratch->inflated,
                               &c->v);
-    c->is_unsure = c->rules.judge != NULL && validation_is_unsure(scratch->validation);
+    c->is_unsure = c->rules.judge != nullptr && validation_is_unsure(scratch->validation);
 }
 
 static void check(struct request *req, struct replica *r, size_t inflated_max,
@@ -295,14 +295,14 @@ static enum error_code topic_check(struct request *req, const struct produce_top
                                    const struct image_topic *topic)
 {
     thread_assert(&NET);
-    if (topic == NULL && req->header.api_version >= 13)
+    if (topic == nullptr && req->header.api_version >= 13)
         return ERR_UNKNOWN_TOPIC_ID;
     enum error_code err =
-        access_check(req, ACL_TOPIC, topic != NULL ? topic->name : in->name, ACL_WRITE);
-    if (err != ERR_NONE || topic == NULL)
+        access_check(req, ACL_TOPIC, topic != nullptr ? topic->name : in->name, ACL_WRITE);
+    if (err != ERR_NONE || topic == nullptr)
         return err != ERR_NONE ? err : ERR_UNKNOWN_TOPIC_OR_PARTITION;
     /* A policy can end while the request waits. So the replica enforces it, under its lock. */
-    err = topic_allows(topic_kind_of(topic), TOPIC_PRODUCE, NULL);
+    err = topic_allows(topic_kind_of(topic), TOPIC_PRODUCE, nullptr);
     return err == ERR_POLICY_VIOLATION ? ERR_NONE : err;
 }
 
@@ -351,11 +351,11 @@ static bool check_ahead(struct request *req, struct produce_scratch *scratch)
     thread_assert(&NET);
     const struct produce_request *in = req->in;
     /* After a wait for roles, later requests may have begun. */
-    bool may_move = conn_shares_thread(req->conn) && !req->roles_awaited && req->image != NULL &&
+    bool may_move = conn_shares_thread(req->conn) && !req->roles_awaited && req->image != nullptr &&
                     req->link.next == &req->conn->requests;
     size_t left = may_move ? SMALL_PRODUCE_MAX : SIZE_MAX;
     FOR_EACH (t, in->topic_data, in->topic_data_count) {
-        bool is_judged = scratch->validation != NULL && validation_is_on(topic_of(req, t));
+        bool is_judged = scratch->validation != nullptr && validation_is_on(topic_of(req, t));
         size_t weight = is_judged ? JUDGED_WEIGHT : 1;
         FOR_EACH (p, t->partition_data, may_move || is_judged ? t->partition_data_count : 0) {
             struct batch_header h;
@@ -420,7 +420,7 @@ typedef bool partition_question(const struct request *req, const struct image_to
 static bool any_partition(const struct request *req, const struct produce_request *in,
                           partition_question *is_so)
 {
-    for (int i = 0; req->image != NULL && i < in->topic_data_count; i++) {
+    for (int i = 0; req->image != nullptr && i < in->topic_data_count; i++) {
         const struct image_topic *topic = topic_of(req, &in->topic_data[i]);
         for (int k = 0; k < in->topic_data[i].partition_data_count; k++)
             if (is_so(req, topic, in->topic_data[i].partition_data[k].index))
@@ -433,7 +433,7 @@ static bool any_partition(const struct request *req, const struct produce_reques
 static bool is_ours(const struct request *req, const struct image_topic *topic, int32_t index)
 {
     const struct image_partition *p = image_find_partition(topic, index);
-    return p != NULL && p->leader == req->node->self.id;
+    return p != nullptr && p->leader == req->node->self.id;
 }
 
 static bool is_handed_over(const struct request *req, const struct image_topic *topic,
@@ -459,7 +459,7 @@ static bool is_unusual(const struct request *req, const struct image_topic *topi
 /* Returns true if all topics are about to be promoted. The batches then wait for that. */
 static bool all_closing(const struct request *req, const struct produce_request *in)
 {
-    for (int i = 0; req->image != NULL && i < in->topic_data_count; i++)
+    for (int i = 0; req->image != nullptr && i < in->topic_data_count; i++)
         if (topic_kind_of(topic_of(req, &in->topic_data[i])) != TOPIC_CLOSING)
             return false;
     return true;
@@ -507,7 +507,7 @@ static void produce_with_new_image(struct request *req)
 {
     thread_assert(&NET);
     struct image *img = wiring_image(req->node->wiring);
-    if (img != NULL) {
+    if (img != nullptr) {
         image_unref(req->image);
         req->image = img;
     }
@@ -518,14 +518,14 @@ static void produce_with_new_image(struct request *req)
  * that of the former name. It asks for metadata when its connection is closed. */
 static bool may_mistake_id(struct request *req, const struct produce_request *in)
 {
-    if (req->header.api_version < 13 || req->image == NULL)
+    if (req->header.api_version < 13 || req->image == nullptr)
         return false;
     if (req->conn->first_produce_index == 0)
         req->conn->first_produce_index = req->image->index;
     FOR_EACH (t, in->topic_data,
               req->image->lists[TABLE_undeleted_topics] ? in->topic_data_count : 0) {
         const struct undeleted_topic *row = image_find_undeleted(req->image, t->topic_id);
-        if (row != NULL && row->renamed_index > req->conn->first_produce_index)
+        if (row != nullptr && row->renamed_index > req->conn->first_produce_index)
             return true;
     }
     return false;
@@ -569,7 +569,7 @@ static void append_all(struct request *req, struct validation *validation) ON(NE
     bool stays = check_ahead(req, &scratch);
     if (!stays)
         conn_note_large(req->conn, req);
-    if (!stays || (validation != NULL && validation_await(validation, produce_begin))) {
+    if (!stays || (validation != nullptr && validation_await(validation, produce_begin))) {
         scratch_deinit(&scratch);
         return;
     }
@@ -577,10 +577,10 @@ static void append_all(struct request *req, struct validation *validation) ON(NE
     struct txn_appends *kept =
         txn_appends_new(req->node->txn_batches, req, in->transactional_id, append_kept, await_all);
     req->state = kept;
-    for (int i = 0; i < in->topic_data_count && req->image != NULL; i++)
+    for (int i = 0; i < in->topic_data_count && req->image != nullptr; i++)
         topic_produce(req, &in->topic_data[i], &scratch, &out->responses[i]);
     scratch_deinit(&scratch);
-    if (req->image == NULL)
+    if (req->image == nullptr)
         refuse_all(in, req, out, refuse(req, ERR_NOT_LEADER_OR_FOLLOWER, false));
     txn_appends_submit(kept);
 }
@@ -599,12 +599,12 @@ static void produce_begin(struct request *req, struct validation *validation)
         return;
     }
     if (!any_partition(req, in, is_unusual)) {
-        append_all(req, NULL);
+        append_all(req, nullptr);
     } else if (any_partition(req, in, is_handed_over)) {
         request_when_changed(req, produce_with_new_image);
     } else if (any_partition(req, in, request_role_is_coming)) {
         request_when_roles(req, handle_produce);
-    } else if (validation != NULL || !any_partition(req, in, is_validated)) {
+    } else if (validation != nullptr || !any_partition(req, in, is_validated)) {
         append_all(req, validation);
     } else {
         validation = validation_new(req);
@@ -615,5 +615,5 @@ static void produce_begin(struct request *req, struct validation *validation)
 
 HANDLER(produce)
 {
-    produce_begin(req, NULL);
+    produce_begin(req, nullptr);
 }

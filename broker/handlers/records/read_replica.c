@@ -12,7 +12,7 @@
 int read_replica_check(const struct config *c)
 {
     const char *wanted = config_text(c, CONFIG_REPLICA_SELECTOR);
-    if (wanted == NULL || wanted[0] == '\0' || strcmp(wanted, LEADERS_ONLY) == 0 ||
+    if (wanted == nullptr || wanted[0] == '\0' || strcmp(wanted, LEADERS_ONLY) == 0 ||
         read_replica_is_selected(c))
         return 0;
     LOG_ERROR("bad configuration value", "key=%s value=\"%s\" right=\"%s, %s or nothing\"",
@@ -23,14 +23,14 @@ int read_replica_check(const struct config *c)
 bool read_replica_is_selected(const struct config *c)
 {
     const char *wanted = config_text(c, CONFIG_REPLICA_SELECTOR);
-    return wanted != NULL && strcmp(wanted, RACK_AWARE) == 0;
+    return wanted != nullptr && strcmp(wanted, RACK_AWARE) == 0;
 }
 
 struct read_near read_replica_near(struct request *req, struct slice rack)
 {
     const struct image *img = req->image;
     struct read_near near = {0};
-    if (slice_is_null(rack) || rack.size == 0 || img == NULL ||
+    if (slice_is_null(rack) || rack.size == 0 || img == nullptr ||
         !read_replica_is_selected(req->parts->config))
         return near;
     int32_t *ids = arena_need(&req->arena, sizeof(*ids) * (size_t)img->brokers_count);

@@ -14,7 +14,7 @@ static void fill(struct request *req)
     for (int i = 0; i < in->records_count; i++) {
         const struct record_times_record *record = &in->records[i];
         struct replica *r = replicas_find(req->node->replicas, record->topic_id, record->partition);
-        out->timestamps[i] = r != NULL ? replica_waiting_since(r, record->offset) : -1;
+        out->timestamps[i] = r != nullptr ? replica_waiting_since(r, record->offset) : -1;
         replica_unref(r);
     }
 }

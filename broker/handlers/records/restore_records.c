@@ -60,13 +60,13 @@ HANDLER(restore_records)
 {
     thread_assert(&NET);
     const struct image_topic *topic =
-        req->image != NULL ? image_find_topic_by_id(req->image, in->topic_id) : NULL;
+        req->image != nullptr ? image_find_topic_by_id(req->image, in->topic_id) : nullptr;
     struct partition_append_result last = {0};
-    struct replica *r = NULL;
-    enum error_code err =
-        topic != NULL ? access_check(req, ACL_TOPIC, topic->name, ACL_WRITE) : ERR_UNKNOWN_TOPIC_ID;
+    struct replica *r = nullptr;
+    enum error_code err = topic != nullptr ? access_check(req, ACL_TOPIC, topic->name, ACL_WRITE)
+                                           : ERR_UNKNOWN_TOPIC_ID;
     if (err == ERR_NONE)
-        err = topic_allows(topic_kind_of(topic), TOPIC_PRODUCE, NULL);
+        err = topic_allows(topic_kind_of(topic), TOPIC_PRODUCE, nullptr);
     if (err == ERR_NONE && (err = request_partition(req, topic, in->partition, &r)) == ERR_NONE) {
         err = append_all(r, in->batches, &last);
         if (err == ERR_NONE && last.end_offset > 0)

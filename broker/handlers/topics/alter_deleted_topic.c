@@ -74,10 +74,11 @@ static enum error_code check_undelete(struct request *req, struct undelete_topic
                                       char reason[200]) ON(NET)
 {
     const struct alter_deleted_topic_request *in = req->in;
-    const struct image_topic *other = in->replaces ? image_find_topic(req->image, c->name) : NULL;
-    if (other != NULL && !config_number(req->parts->config, CONFIG_DELETE_TOPICS))
+    const struct image_topic *other =
+        in->replaces ? image_find_topic(req->image, c->name) : nullptr;
+    if (other != nullptr && !config_number(req->parts->config, CONFIG_DELETE_TOPICS))
         return ERR_TOPIC_DELETION_DISABLED;
-    if (other != NULL)
+    if (other != nullptr)
         c->replaced = purger_plan(req->parts->services, req->image, other);
     return metadata_check_undelete_topic(req->image, c, reason);
 }
@@ -112,7 +113,7 @@ static enum error_code check_rights(struct request *req,
         err = access_check_topic(req, next_name(in), ACL_CREATE);
     if (err == ERR_NONE && in->replaces)
         err = access_check_topic(req, next_name(in), ACL_DELETE);
-    return err == ERR_NONE && req->image == NULL ? ERR_BROKER_NOT_AVAILABLE : err;
+    return err == ERR_NONE && req->image == nullptr ? ERR_BROKER_NOT_AVAILABLE : err;
 }
 
 static const struct deleted_topic *find(const struct image *img,
@@ -120,16 +121,17 @@ static const struct deleted_topic *find(const struct image *img,
                                         int32_t *others)
 {
     int count;
-    const struct deleted_topic *rows = image_deleted_topics(img, &count), *found = NULL;
+    const struct deleted_topic *rows = image_deleted_topics(img, &count), *found = nullptr;
     FOR_EACH (row, rows, count) {
         if (!slice_equal(row->name, in->topic))
             continue;
         (*others)++;
-        if (uuid_is_zero(in->topic_id) ? found == NULL || row->deleted_index > found->deleted_index
-                                       : uuid_equal(row->id, in->topic_id))
+        if (uuid_is_zero(in->topic_id)
+                ? found == nullptr || row->deleted_index > found->deleted_index
+                : uuid_equal(row->id, in->topic_id))
             found = row;
     }
-    *others -= found != NULL;
+    *others -= found != nullptr;
     return found;
 }
 
@@ -153,8 +155,8 @@ HANDLER(alter_deleted_topic)
     if (request_catch_up(req))
         return;
     const struct deleted_topic *row = find(req->image, in, &out->others);
-    out->topic_id = row != NULL ? row->id : in->topic_id;
-    if (row == NULL)
+    out->topic_id = row != nullptr ? row->id : in->topic_id;
+    if (row == nullptr)
         refuse(req, ERR_UNKNOWN_TOPIC_OR_PARTITION, why_none(req->image, out->others));
     else if (in->purges)
         submit(req, COMMAND(purge_topic, &(struct purge_topic){row->id, row->deleted_index}));

@@ -55,7 +55,7 @@ static void one_alter(struct request *req, struct submissions *all, struct slice
 HANDLER(alter_partition_reassignments)
 {
     thread_assert(&NET);
-    if (req->image == NULL) {
+    if (req->image == nullptr) {
         out->error_code = ERR_NOT_CONTROLLER;
         request_reply(req);
         return;

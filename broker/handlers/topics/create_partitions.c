@@ -39,7 +39,7 @@ static bool settle_early(struct request *req, const struct map *named,
         o->error_message = SLICE("Duplicate topic name.");
         return true;
     }
-    enum error_code err = req->image == NULL
+    enum error_code err = req->image == nullptr
                               ? ERR_NOT_CONTROLLER
                               : metadata_check_create_partitions(req->image, c, reason);
     if (err == ERR_NONE) {
@@ -59,7 +59,7 @@ static bool any_is_missing(struct request *req, const struct create_partitions_r
 {
     thread_assert(&NET);
     FOR_EACH (t, in->topics, in->topics_count)
-        if (req->image != NULL && image_find_topic(req->image, t->name) == NULL &&
+        if (req->image != nullptr && image_find_topic(req->image, t->name) == nullptr &&
             access_check(req, ACL_TOPIC, t->name, ACL_ALTER) == ERR_NONE)
             return true;
     return false;

@@ -75,11 +75,11 @@ static void finish(struct request *req)
     thread_assert(&NET);
     struct create_topics_response *out = req->out;
     struct image *newest = quorum_image(req->node->quorum);
-    for (int i = 0; i < out->topics_count && newest != NULL; i++) {
+    for (int i = 0; i < out->topics_count && newest != nullptr; i++) {
         struct create_topics_topic_result *o = &out->topics[i];
         const struct image_topic *t =
-            o->error_code == ERR_NONE ? image_find_topic(newest, o->name) : NULL;
-        if (t == NULL)
+            o->error_code == ERR_NONE ? image_find_topic(newest, o->name) : nullptr;
+        if (t == nullptr)
             continue;
         o->topic_id = t->id;
         o->num_partitions = t->partitions_count;
@@ -162,7 +162,7 @@ static bool any_exists(struct request *req, const struct create_topics_request *
 {
     thread_assert(&NET);
     FOR_EACH (t, in->topics, in->topics_count)
-        if (req->image != NULL && image_find_topic(req->image, t->name) != NULL &&
+        if (req->image != nullptr && image_find_topic(req->image, t->name) != nullptr &&
             access_check_topic(req, t->name, ACL_CREATE) == ERR_NONE)
             return true;
     return false;
@@ -219,7 +219,7 @@ HANDLER(create_topics)
             o->error_message = SLICE("The client may not create this topic");
             continue;
         }
-        if (req->image == NULL) {
+        if (req->image == nullptr) {
             o->error_code = ERR_NOT_CONTROLLER;
             continue;
         }

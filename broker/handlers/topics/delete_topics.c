@@ -35,24 +35,25 @@ static struct slice key_of(struct request *req, const struct asked *t)
 {
     if (slice_is_null(t->name))
         return named_key(&req->arena, KEY_ID, slice_of(&t->id, sizeof(t->id)));
-    const struct image_topic *topic = req->image ? image_find_topic(req->image, t->name) : NULL;
-    return topic != NULL ? named_key(&req->arena, KEY_ID, slice_of(&topic->id, sizeof(topic->id)))
-                         : named_key(&req->arena, KEY_NAME, t->name);
+    const struct image_topic *topic = req->image ? image_find_topic(req->image, t->name) : nullptr;
+    return topic != nullptr
+               ? named_key(&req->arena, KEY_ID, slice_of(&topic->id, sizeof(topic->id)))
+               : named_key(&req->arena, KEY_NAME, t->name);
 }
 
 static enum error_code find(struct request *req, struct slice name, struct uuid id,
                             const struct image_topic **topic)
 {
-    *topic = NULL;
+    *topic = nullptr;
     if (slice_is_null(name) == uuid_is_zero(id))
         return ERR_INVALID_REQUEST;
-    if (req->image == NULL)
+    if (req->image == nullptr)
         return ERR_NOT_CONTROLLER;
     if (!config_number(&req->node->config, CONFIG_DELETE_TOPICS))
         return ERR_TOPIC_DELETION_DISABLED;
     *topic = slice_is_null(name) ? image_find_topic_by_id(req->image, id)
                                  : image_find_topic(req->image, name);
-    if (*topic == NULL)
+    if (*topic == nullptr)
         return slice_is_null(name) ? ERR_UNKNOWN_TOPIC_ID : ERR_UNKNOWN_TOPIC_OR_PARTITION;
     return ERR_NONE;
 }
@@ -63,11 +64,12 @@ static enum error_code may_delete(struct request *req, const struct asked *t,
 {
     thread_assert(&NET);
     const struct image_topic *topic =
-        slice_is_null(t->name) && req->image ? image_find_topic_by_id(req->image, t->id) : NULL;
-    if (slice_is_null(t->name) && topic == NULL)
+        slice_is_null(t->name) && req->image ? image_find_topic_by_id(req->image, t->id) : nullptr;
+    if (slice_is_null(t->name) && topic == nullptr)
         return ERR_NONE; /* every client gets the same error for an unknown id */
     enum error_code err = access_check_topic(req, topic ? topic->name : t->name, ACL_DELETE);
-    if (err != ERR_NONE && topic != NULL && access_shows(req, ACL_TOPIC, topic->name, ACL_DESCRIBE))
+    if (err != ERR_NONE && topic != nullptr &&
+        access_shows(req, ACL_TOPIC, topic->name, ACL_DESCRIBE))
         o->name = topic->name;
     return err;
 }
@@ -86,7 +88,7 @@ static void delete_one(struct request *req, struct submissions *all, const struc
                        const struct map *named, struct delete_topics_result *o)
 {
     thread_assert(&NET);
-    const struct image_topic *topic = NULL;
+    const struct image_topic *topic = nullptr;
     o->name = t->name;
     o->topic_id = t->id;
     o->error_code = (int16_t)may_delete(req, t, o);
@@ -126,8 +128,8 @@ static bool all_exist(const struct request *req, int32_t count)
 {
     for (int i = 0; i < count; i++) {
         struct asked t = asked_for(req, i);
-        if (slice_is_null(t.name) ? image_find_topic_by_id(req->image, t.id) == NULL
-                                  : image_find_topic(req->image, t.name) == NULL)
+        if (slice_is_null(t.name) ? image_find_topic_by_id(req->image, t.id) == nullptr
+                                  : image_find_topic(req->image, t.name) == nullptr)
             return false;
     }
     return true;
@@ -147,7 +149,7 @@ HANDLER(delete_topics)
     thread_assert(&NET);
     bool by_struct = req->header.api_version >= VERSION_BY_ID;
     int32_t count = MAX(by_struct ? in->topics_count : in->topic_names_count, 0);
-    if (req->image != NULL && !all_exist(req, count) && may_delete_any(req) &&
+    if (req->image != nullptr && !all_exist(req, count) && may_delete_any(req) &&
         request_catch_up(req))
         return;
     struct submissions *all = submissions_new(req, in->timeout_ms, request_reply);

@@ -105,7 +105,7 @@ static void one_fill(struct walk *w, struct slice name)
         err = access_check(w->req, ACL_TOPIC, name, ACL_DESCRIBE);
     else if (!access_shows(w->req, ACL_TOPIC, name, ACL_DESCRIBE))
         return;
-    if (t != NULL && err == ERR_NONE) {
+    if (t != nullptr && err == ERR_NONE) {
         topic_fill(w, t, order == 0 ? MIN(in->cursor->partition_index, t->partitions_count) : 0);
         return;
     }
@@ -122,7 +122,7 @@ static void one_fill(struct walk *w, struct slice name)
 /* Returns true if there is no cursor, or if it points into the requested topics. */
 static bool cursor_valid(const struct describe_topic_partitions_request *in)
 {
-    if (in->cursor == NULL)
+    if (in->cursor == nullptr)
         return true;
     bool named = in->topics_count <= 0;
     for (int i = 0; i < in->topics_count; i++)
@@ -145,7 +145,7 @@ static void refuse_all(const struct describe_topic_partitions_request *in,
 HANDLER(describe_topic_partitions)
 {
     thread_assert(&NET);
-    if (req->image == NULL) {
+    if (req->image == nullptr) {
         request_reply(req);
         return;
     }

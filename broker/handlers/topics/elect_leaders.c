@@ -22,7 +22,7 @@ static struct slice demotion_text(struct request *req, const struct command_part
 {
     const struct image_topic *t = image_find_topic(req->image, named->topic);
     const struct image_partition *p = image_find_partition(t, named->partition);
-    if (p == NULL ||
+    if (p == nullptr ||
         demotion_of(req->image, t->id, named->partition, p->replicas[0]) == DEMOTION_NONE)
         return SLICE("");
     return arena_printf(&req->arena, ": broker %d is demoted", p->replicas[0]);
@@ -31,7 +31,7 @@ static struct slice demotion_text(struct request *req, const struct command_part
 static struct slice message_of(struct request *req, enum error_code err,
                                const struct command_partition *p)
 {
-    const char *words = NULL;
+    const char *words = nullptr;
     struct slice cause = SLICE("");
     switch (err) {
     case ERR_UNKNOWN_TOPIC_OR_PARTITION:
@@ -69,7 +69,7 @@ static enum error_code outcome_of(const struct image *img, const struct command_
 {
     const struct image_topic *t = image_find_topic(img, named->topic);
     const struct image_partition *p = image_find_partition(t, named->partition);
-    if (p == NULL)
+    if (p == nullptr)
         return ERR_UNKNOWN_TOPIC_OR_PARTITION;
     if (p->leader == p->replicas[0])
         return ERR_NONE;
@@ -193,7 +193,7 @@ static enum error_code check(struct request *req, const struct elect_leaders_req
     enum error_code err = access_check(req, ACL_CLUSTER, ACL_CLUSTER_NAME, ACL_ALTER);
     if (err != ERR_NONE)
         return err;
-    if (req->image == NULL)
+    if (req->image == nullptr)
         return ERR_NOT_CONTROLLER;
     bool known = in->election_type == ELECTION_PREFERRED || in->election_type == ELECTION_UNCLEAN;
     return known ? ERR_NONE : ERR_INVALID_REQUEST;

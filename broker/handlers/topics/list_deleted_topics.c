@@ -45,14 +45,15 @@ HANDLER(list_deleted_topics)
 {
     thread_assert(&NET);
     int all = 0, count = 0;
-    const struct deleted_topic *rows = req->image ? image_deleted_topics(req->image, &all) : NULL;
+    const struct deleted_topic *rows =
+        req->image ? image_deleted_topics(req->image, &all) : nullptr;
     struct counted_topic *topics = arena_need(&req->arena, (size_t)all * sizeof(*topics));
     FOR_EACH (row, rows, all)
         if ((in->text.size == 0 ||
              memmem(row->name.data, row->name.size, in->text.data, in->text.size)) &&
             access_shows(req, ACL_TOPIC, row->name, ACL_DESCRIBE))
             topics[count++].row = row;
-    out->error_code = req->image != NULL ? ERR_NONE : ERR_BROKER_NOT_AVAILABLE;
+    out->error_code = req->image != nullptr ? ERR_NONE : ERR_BROKER_NOT_AVAILABLE;
     if (count > 0)
         census_take(req, topics, count, counted);
     else

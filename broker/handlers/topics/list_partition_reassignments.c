@@ -10,7 +10,7 @@ static void partition_fill(const struct image_topic *t, int32_t index,
                            struct list_partition_reassignments_topic_result *o)
 {
     const struct image_partition *p = image_find_partition(t, index);
-    if (p == NULL || p->adding_count + p->removing_count == 0)
+    if (p == nullptr || p->adding_count + p->removing_count == 0)
         return;
     struct list_partition_reassignments_partition *q = &o->partitions[o->partitions_count++];
     q->partition_index = index;
@@ -60,7 +60,7 @@ static void named_fill(struct request *req, const struct list_partition_reassign
             return;
         }
         const struct image_topic *t = image_find_topic(req->image, wanted->name);
-        if (t == NULL)
+        if (t == nullptr)
             continue;
         struct list_partition_reassignments_topic_result *o =
             topic_begin(req, t, wanted->partition_indexes_count);
@@ -73,13 +73,13 @@ static void named_fill(struct request *req, const struct list_partition_reassign
 HANDLER(list_partition_reassignments)
 {
     thread_assert(&NET);
-    if (req->image == NULL)
+    if (req->image == nullptr)
         out->error_code = ERR_NOT_CONTROLLER;
     else if (in->topics_count < 0)
         all_fill(req);
     else
         named_fill(req, in);
-    if (req->image != NULL && in->topics_count == 0)
+    if (req->image != nullptr && in->topics_count == 0)
         request_when_everywhere(req, request_reply);
     else
         request_reply(req);

@@ -112,8 +112,8 @@ static bool is_by_id(const struct metadata_topic *t)
 static bool creates(const struct request *req, const struct metadata_request *in)
 {
     return config_number(&req->node->config, CONFIG_AUTO_CREATE) &&
-           (in->allow_auto_topic_creation || req->header.api_version < 4) && req->image != NULL &&
-           in->topics_count > 0;
+           (in->allow_auto_topic_creation || req->header.api_version < 4) &&
+           req->image != nullptr && in->topics_count > 0;
 }
 
 static enum error_code missing_error(struct request *req, const struct metadata_topic *in)
@@ -140,9 +140,10 @@ static void wanted_fill(struct request *req, const struct metadata_topic *in,
     const struct image_topic *t = by_id ? image_find_topic_by_id(req->image, in->topic_id)
                                         : image_find_topic(req->image, in->name);
     enum error_code err =
-        t == NULL && by_id ? ERR_NONE
-                           : access_check(req, ACL_TOPIC, by_id ? t->name : in->name, ACL_DESCRIBE);
-    if (t != NULL && err == ERR_NONE) {
+        t == nullptr && by_id
+            ? ERR_NONE
+            : access_check(req, ACL_TOPIC, by_id ? t->name : in->name, ACL_DESCRIBE);
+    if (t != nullptr && err == ERR_NONE) {
         topic_fill(req, t, o);
         return;
     }
@@ -160,7 +161,7 @@ static void wanted_topics_fill(struct request *req, const struct metadata_reques
     for (int i = 0; i < in->topics_count; i++) {
         const struct metadata_topic *t = &in->topics[i];
         struct slice key = is_by_id(t) ? MAP_KEY(t->topic_id) : t->name;
-        if (map_put(&seen, key, out) == NULL)
+        if (map_put(&seen, key, out) == nullptr)
             wanted_fill(req, t, &out->topics[out->topics_count++]);
     }
     map_deinit(&seen);
@@ -176,7 +177,7 @@ static bool wants_all(const struct request *req, const struct metadata_request *
 static void image_in_force(struct request *req)
 {
     struct image *img = wiring_image(req->node->wiring);
-    if (img == NULL)
+    if (img == nullptr)
         return;
     image_unref(req->image);
     req->image = img;
@@ -186,14 +187,14 @@ static void image_in_force(struct request *req)
  * asks on several connections, and gives up its records if it reads "unknown" last. */
 static bool names_coming(const struct request *req, const struct metadata_request *in)
 {
-    struct image *newest = NULL;
+    struct image *newest = nullptr;
     bool coming = false;
     FOR_EACH (t, in->topics, creates(req, in) ? in->topics_count : 0) {
-        if (coming || is_by_id(t) || image_find_topic(req->image, t->name) != NULL)
+        if (coming || is_by_id(t) || image_find_topic(req->image, t->name) != nullptr)
             continue;
-        if (newest == NULL)
+        if (newest == nullptr)
             newest = quorum_image(req->node->quorum);
-        coming = image_find_topic(newest, t->name) != NULL;
+        coming = image_find_topic(newest, t->name) != nullptr;
     }
     image_unref(newest);
     return coming;
@@ -203,7 +204,7 @@ static bool names_coming(const struct request *req, const struct metadata_reques
 
 static bool led_by(const struct image_topic *t, const struct suspected *who)
 {
-    for (int32_t i = 0; t != NULL && i < t->partitions_count; i++)
+    for (int32_t i = 0; t != nullptr && i < t->partitions_count; i++)
         for (int k = 0; k < who->count; k++)
             if (t->partitions[i].leader == who->ids[k])
                 return true;
@@ -215,7 +216,7 @@ static bool names_suspect(const struct request *req, const struct metadata_reque
     const struct image *img = req->image;
     struct suspected who;
     suspects_list(req->node->suspects, clock_monotonic_ms(), &who);
-    if (img == NULL || who.count == 0)
+    if (img == nullptr || who.count == 0)
         return false;
     for (int i = 0; wants_all(req, in) && i < img->topics_count; i++)
         if (led_by(img->topics[i], &who))
@@ -248,16 +249,16 @@ static void finish(struct request *req)
     out->cluster_authorized_operations = in->include_cluster_authorized_operations
                                              ? access_operations_of_cluster(req)
                                              : OPERATIONS_NOT_ASKED;
-    if (req->image != NULL) {
+    if (req->image != nullptr) {
         out->cluster_id = req->image->cluster_id;
         out->generation = in->wants_generation ? image_tier_generation(req->image) : -1;
         if (in->wants_generation)
             out->schemas_stamp = registry_stamp(req->node->subsystems.registry, req->image);
         brokers_fill(req, out);
     }
-    if (req->image != NULL && wants_all(req, in)) {
+    if (req->image != nullptr && wants_all(req, in)) {
         all_topics_fill(req, out);
-    } else if (req->image != NULL && in->topics_count > 0) {
+    } else if (req->image != nullptr && in->topics_count > 0) {
         out->topics = metadata_topic_result_array(&req->arena, in->topics_count);
         wanted_topics_fill(req, in, out);
     }
@@ -278,10 +279,11 @@ static bool is_created(struct request *req, const struct metadata_topic *t)
 {
     thread_assert(&NET);
     bool always = offsets_topic_is_meant(req->image, t->name);
-    bool allowed = topic_allows(topic_kind_of_name(t->name), TOPIC_AUTO_CREATE, NULL) == ERR_NONE;
+    bool allowed =
+        topic_allows(topic_kind_of_name(t->name), TOPIC_AUTO_CREATE, nullptr) == ERR_NONE;
     if (is_by_id(t) || !(always || (allowed && creates(req, req->in))))
         return false;
-    return topic_name_valid(t->name) && image_find_topic(req->image, t->name) == NULL &&
+    return topic_name_valid(t->name) && image_find_topic(req->image, t->name) == nullptr &&
            access_check(req, ACL_TOPIC, t->name, ACL_DESCRIBE) == ERR_NONE &&
            (always || access_check_topic(req, t->name, ACL_CREATE) == ERR_NONE);
 }
@@ -290,19 +292,19 @@ static bool is_created(struct request *req, const struct metadata_topic *t)
 static bool create_missing(struct request *req, const struct metadata_request *in)
 {
     thread_assert(&NET);
-    struct submissions *all = NULL;
+    struct submissions *all = nullptr;
     struct claims claims = {0};
     for (int i = 0; i < in->topics_count; i++) {
         if (!is_created(req, &in->topics[i]) ||
             claims_have(&claims, req->image, in->topics[i].name))
             continue;
-        if (all == NULL)
+        if (all == nullptr)
             all = submissions_new(req, config_number(&req->node->config, CONFIG_REQUEST_TIMEOUT_MS),
                                   finish);
         topic_create_default(req, all, &in->topics[i].name, created);
     }
     claims_deinit(&claims);
-    if (all == NULL)
+    if (all == nullptr)
         return false;
     submissions_changed(all); /* another client may have created the topic at the same time */
     submissions_end(req, all);
@@ -342,7 +344,7 @@ HANDLER(metadata)
         refuse_all(req, in, out);
         return;
     }
-    if (req->image != NULL && !self_is_left_behind(&req->node->self) && create_missing(req, in))
+    if (req->image != nullptr && !self_is_left_behind(&req->node->self) && create_missing(req, in))
         return;
     finish(req);
 }

@@ -36,5 +36,5 @@ HANDLER(add_offsets_to_txn)
     };
     txns_note(req->node->txns, req, &c.producer);
     request_submit(req, COMMAND(add_to_txn, &c),
-                   config_number(&req->node->config, CONFIG_REQUEST_TIMEOUT_MS), added, NULL);
+                   config_number(&req->node->config, CONFIG_REQUEST_TIMEOUT_MS), added, nullptr);
 }

@@ -93,7 +93,8 @@ static bool partitions_fill(struct request *req, struct adding *a, struct add_to
         enum error_code err = may_write(req, a->in.topics[i].name);
         for (int k = 0; k < a->results[i].results_by_partition_count; k++) {
             int32_t index = a->in.topics[i].partitions[k];
-            if (err == ERR_NONE && topic != NULL && image_find_partition(topic, index) != NULL) {
+            if (err == ERR_NONE && topic != nullptr &&
+                image_find_partition(topic, index) != nullptr) {
                 c->partitions[c->partitions_count++] =
                     (struct command_txn_partition){topic->id, index};
                 continue;

@@ -49,7 +49,8 @@ HANDLER(describe_producers)
     out->topics_count = in->topics_count;
     for (int i = 0; i < in->topics_count; i++) {
         const struct describe_producers_topic *t = &in->topics[i];
-        const struct image_topic *topic = req->image ? image_find_topic(req->image, t->name) : NULL;
+        const struct image_topic *topic =
+            req->image ? image_find_topic(req->image, t->name) : nullptr;
         struct describe_producers_topic_result *o = &out->topics[i];
         enum error_code topic_err = access_check(req, ACL_TOPIC, t->name, ACL_READ);
         if (topic_err == ERR_NONE && !topic_name_valid(t->name))

@@ -22,7 +22,8 @@ static void topics_fill(struct request *req, const struct txn *t,
         topic_out->partitions_count = 0;
         for (; i < count && uuid_equal(t->partitions.items[i].topic_id, id); i++)
             topic_out->partitions[topic_out->partitions_count++] = t->partitions.items[i].partition;
-        o->topics_count += topic != NULL && access_shows(req, ACL_TOPIC, topic->name, ACL_DESCRIBE);
+        o->topics_count +=
+            topic != nullptr && access_shows(req, ACL_TOPIC, topic->name, ACL_DESCRIBE);
     }
 }
 

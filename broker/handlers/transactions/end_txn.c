@@ -50,7 +50,7 @@ static void ended(struct request *req, void *arg, enum error_code err, struct sl
     struct command_txn_value producer = command_value_txn(value);
     out->producer_id = producer.producer_id;
     out->producer_epoch = producer.epoch;
-    txns_await_end(req->node->txns, req, in->transactional_id, complete, NULL);
+    txns_await_end(req->node->txns, req, in->transactional_id, complete, nullptr);
 }
 
 HANDLER(end_txn)
@@ -79,5 +79,5 @@ HANDLER(end_txn)
         .slot_epoch = txns_slot_epoch(req, in->transactional_id),
     };
     request_submit(req, COMMAND(end_txn, &c),
-                   config_number(&req->node->config, CONFIG_REQUEST_TIMEOUT_MS), ended, NULL);
+                   config_number(&req->node->config, CONFIG_REQUEST_TIMEOUT_MS), ended, nullptr);
 }

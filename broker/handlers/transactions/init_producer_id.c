@@ -43,7 +43,7 @@ static void initialized(struct request *req, void *arg, enum error_code err, str
     if (err == ERR_NONE && producer.epoch < 0)
         err = ERR_CONCURRENT_TRANSACTIONS; /* the open transaction is being aborted */
     if (err == ERR_CONCURRENT_TRANSACTIONS && ++st->attempts < ATTEMPTS_MAX) {
-        txns_await_end(req->node->txns, req, in->transactional_id, again, NULL);
+        txns_await_end(req->node->txns, req, in->transactional_id, again, nullptr);
         return;
     }
     out->error_code = txns_error(err, req->header.api_version >= VERSION_FENCED);
@@ -66,7 +66,8 @@ static void initialize(struct request *req)
         .slot_epoch = txns_slot_epoch(req, in->transactional_id),
     };
     request_submit(req, COMMAND(init_txn_producer, &c),
-                   config_number(&req->node->config, CONFIG_REQUEST_TIMEOUT_MS), initialized, NULL);
+                   config_number(&req->node->config, CONFIG_REQUEST_TIMEOUT_MS), initialized,
+                   nullptr);
 }
 
 static enum error_code check(const struct request *req, const struct init_producer_id_request *in)

@@ -61,7 +61,7 @@ static bool is_wanted(const struct request *req, const struct filters *f, const 
         by_producer = by_producer || *id == t->producer_id;
     if (in->duration_filter >= 0 && f->now_ms - t->start_ms <= in->duration_filter)
         return false;
-    return by_producer && (f->pattern == NULL || regex_matches(f->pattern, t->id));
+    return by_producer && (f->pattern == nullptr || regex_matches(f->pattern, t->id));
 }
 
 static void list(struct request *req, const struct filters *f,
@@ -101,7 +101,7 @@ static void fill(struct request *req)
     const struct list_transactions_request *in = req->in;
     struct list_transactions_response *out = req->out;
     struct filters f = {.in = in, .now_ms = self_stamp_ms(&req->node->self)};
-    if (req->image == NULL) {
+    if (req->image == nullptr) {
         out->error_code = ERR_COORDINATOR_NOT_AVAILABLE;
         return;
     }

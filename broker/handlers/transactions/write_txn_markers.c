@@ -83,7 +83,7 @@ static void topic_write(struct request *req, const struct write_txn_markers_mark
     out->name = t->name;
     out->partitions = write_txn_markers_partition_array(&req->arena, t->partition_indexes_count);
     FOR_EACH (index, t->partition_indexes, t->partition_indexes_count) {
-        if (map_put(&named, MAP_KEY(*index), out) != NULL)
+        if (map_put(&named, MAP_KEY(*index), out) != nullptr)
             continue;
         struct write_txn_markers_partition *o = &out->partitions[out->partitions_count++];
         o->partition_index = *index;
@@ -121,7 +121,7 @@ static bool role_is_coming(const struct request *req, const struct write_txn_mar
 HANDLER(write_txn_markers)
 {
     thread_assert(&NET);
-    if (req->image == NULL) {
+    if (req->image == nullptr) {
         request_refuse(req, "no cluster is formed yet");
         return;
     }

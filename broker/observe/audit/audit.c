@@ -18,7 +18,7 @@ static void pair_add(struct buffer *text, const char *fmt, va_list args)
 {
     va_list again;
     va_copy(again, args);
-    int length = vsnprintf(NULL, 0, fmt, args);
+    int length = vsnprintf(nullptr, 0, fmt, args);
     size_t size = (size_t)MAX(length, 0);
     buffer_append(text, " ", text->size > 0);
     vsnprintf((char *)buffer_reserve(text, size + 1), size + 1, fmt, again);
@@ -83,7 +83,7 @@ static void line_write(struct audit *a, const char *words, int16_t err,
     log_write(LOG_LEVEL_INFO, a->always ? &loud : &log_here, words,
               "operation=%s result=%s address=" SLICE_FMT " principal=\"%s\" resource=" SLICE_FMT
               " name=\"%s\" change=\"%s\"",
-              a->req != NULL ? a->req->api->name : a->operation, error_name(err),
+              a->req != nullptr ? a->req->api->name : a->operation, error_name(err),
               SLICE_ARG(row->address), quotable(row->principal, principal, sizeof(principal)),
               SLICE_ARG(row->resource), quotable(row->subject, name, sizeof(name)),
               quotable(text, change, sizeof(change)));
@@ -97,7 +97,7 @@ static size_t line_size(struct slice text)
     if (text.size <= size)
         return text.size;
     const uint8_t *blank = memrchr(text.data + size / 2, ' ', size / 2);
-    if (blank != NULL)
+    if (blank != nullptr)
         return (size_t)(blank - text.data) + 1;
     for (int i = 0; i < 3 && (text.data[size] & 0xc0) == 0x80; i++)
         size--;
@@ -159,7 +159,7 @@ void audit_entry(struct audit *a, int16_t err, const char *resource, struct slic
     result_write(a, err, row);
     buffer_deinit(&a->change);
     buffer_deinit(&a->before);
-    *a = (struct audit){a->events, a->req, NULL, a->kind, a->unanswered, .refused = a->refused};
+    *a = (struct audit){a->events, a->req, nullptr, a->kind, a->unanswered, .refused = a->refused};
 }
 
 void audit_request(struct events *e, struct request *req)
@@ -169,7 +169,7 @@ void audit_request(struct events *e, struct request *req)
      * request gets its answer in any case, unless it has done nothing. */
     bool waits = key == API_DELETE_RECORDS || key == API_WRITE_TXN_MARKERS;
     bool answered = req->replied && !req->silent;
-    if (req->out == NULL || (!answered && !waits))
+    if (req->out == nullptr || (!answered && !waits))
         return;
     struct audit a = {.events = e, .req = req, .unanswered = !answered};
     switch (key) {

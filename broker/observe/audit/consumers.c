@@ -34,8 +34,8 @@ AUDIT(offset_commit)
         return;
     for (int i = 0; i < out->topics_count; i++) {
         const struct offset_commit_topic *t = &in->topics[i];
-        const struct image_topic *by_id = img ? image_find_topic_by_id(img, t->topic_id) : NULL;
-        struct slice name = by_id != NULL ? by_id->name : t->name;
+        const struct image_topic *by_id = img ? image_find_topic_by_id(img, t->topic_id) : nullptr;
+        struct slice name = by_id != nullptr ? by_id->name : t->name;
         for (int k = 0; k < out->topics[i].partitions_count; k++) {
             audit_part(a, out->topics[i].partitions[k].error_code, SLICE_FMT "-%d=%lld",
                        SLICE_ARG(name), t->partitions[k].partition_index,
@@ -81,8 +81,9 @@ AUDIT(delete_share_group_offsets)
 AUDIT(redrive_shares)
 {
     const struct image *img = a->req->image;
-    const struct image_topic *t = img != NULL ? image_find_topic_by_id(img, in->topic_id) : NULL;
-    struct slice topic = t != NULL ? t->name : SLICE("?");
+    const struct image_topic *t =
+        img != nullptr ? image_find_topic_by_id(img, in->topic_id) : nullptr;
+    struct slice topic = t != nullptr ? t->name : SLICE("?");
     if (in->offsets_count > 0)
         audit_add(&a->change, SLICE_FMT "-%d=%lld..%lld records=%d", SLICE_ARG(topic),
                   in->partition, (long long)in->offsets[0],

@@ -22,7 +22,7 @@ AUDIT(alter_mirror)
                                              {"source-users", "users were imported"},
                                              {"users", "users were imported"}};
     const char *details = "it was changed";
-    if (memmem(in->action.data, in->action.size, "-dry-run", 8) != NULL)
+    if (memmem(in->action.data, in->action.size, "-dry-run", 8) != nullptr)
         details = "a change was tried with --dry-run";
     if (slice_equals_text(in->action, "compare"))
         return;

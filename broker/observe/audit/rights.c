@@ -53,9 +53,9 @@ AUDIT(alter_user_scram_credentials)
     FOR_EACH (d, in->deletions, in->deletions_count)
         map_put(&deleted, d->name, d);
     FOR_EACH (o, out->results, out->results_count) {
-        if (map_find(&deleted, o->user) != NULL)
+        if (map_find(&deleted, o->user) != nullptr)
             audit_add(&a->change, "password=[deleted]");
-        if (map_find(&set, o->user) != NULL)
+        if (map_find(&set, o->user) != nullptr)
             audit_add(&a->change, "password=[hidden]");
         audit_entry(a, o->error_code, "user", o->user, "credentials were changed");
     }
@@ -73,11 +73,11 @@ AUDIT(create_delegation_token)
 static void expiry_entry(struct audit *a, int16_t err, struct slice hmac, int64_t expiry_ms)
 {
     const struct image_token *token =
-        a->req->image != NULL ? delegation_find(a->req->image, hmac, 0) : NULL;
-    if (token != NULL)
+        a->req->image != nullptr ? delegation_find(a->req->image, hmac, 0) : nullptr;
+    if (token != nullptr)
         audit_add(&a->change, "token=" SLICE_FMT " expiry_ms=%lld", SLICE_ARG(token->id),
                   (long long)expiry_ms);
-    audit_entry(a, err, "user", token != NULL ? token->owner : SLICE(""),
+    audit_entry(a, err, "user", token != nullptr ? token->owner : SLICE(""),
                 "a delegation token's expiry date was set");
 }
 

@@ -16,7 +16,7 @@ static struct slice value_before(const struct image *img, const struct target *t
 {
     if (t->type == CONFIG_RESOURCE_TOPIC) {
         const struct image_topic *topic = image_find_topic(img, t->name);
-        return topic != NULL ? image_topic_config(topic, key) : SLICE_NULL;
+        return topic != nullptr ? image_topic_config(topic, key) : SLICE_NULL;
     }
     if (t->type == CONFIG_RESOURCE_BROKER && t->name.size == 0)
         return image_cluster_config(img, key);

@@ -68,7 +68,7 @@ struct events *events_new(int32_t node_id)
 
 void events_free(struct events *e)
 {
-    log_set_listener(NULL);
+    log_set_listener(nullptr);
     image_unref(e->newest);
     image_unref(e->recorded);
     rest_deinit(&e->rest);
@@ -85,7 +85,7 @@ int32_t events_node(const struct events *e)
 
 static void item_free(struct item *it)
 {
-    if (it != NULL)
+    if (it != nullptr)
         image_unref(it->img);
     free(it);
 }
@@ -144,7 +144,7 @@ void events_add(struct events *e, const struct events_row *row)
     } else {
         e->queued_bytes += size;
         push(e, it);
-        it = NULL;
+        it = nullptr;
     }
     mutex_unlock(&e->lock);
     item_free(it);
@@ -152,7 +152,7 @@ void events_add(struct events *e, const struct events_row *row)
 
 static bool same_brokers(const struct image *a, const struct image *b)
 {
-    bool same = a != NULL && a->brokers_count == b->brokers_count;
+    bool same = a != nullptr && a->brokers_count == b->brokers_count;
     for (int i = 0; same && i < b->brokers_count; i++)
         same = a->brokers[i] == b->brokers[i];
     return same;
@@ -163,7 +163,7 @@ static bool same_brokers(const struct image *a, const struct image *b)
  * and the next one overwrites its reason. */
 static bool replaces_last(const struct events *e, const struct item *it)
 {
-    if (e->last == NULL)
+    if (e->last == nullptr)
         return false;
     if (e->images >= IMAGES_MAX)
         return true;
@@ -174,20 +174,20 @@ static bool replaces_last(const struct events *e, const struct item *it)
 void events_published(struct events *e, struct image *img, int32_t controller)
 {
     struct item *it = mem_zalloc(sizeof(*it)), *dropped = it;
-    struct image *before = NULL;
+    struct image *before = nullptr;
     it->img = image_ref(img);
     it->controller = controller;
     mutex_lock(&e->lock);
-    if (!e->stopped && (e->newest == NULL || e->newest->index < img->index)) {
+    if (!e->stopped && (e->newest == nullptr || e->newest->index < img->index)) {
         before = e->newest;
         e->newest = image_ref(img);
         it->alone = !same_brokers(before, img);
         FOR_EACH_HOOK (i, is_news)
             it->alone = it->alone || SUBSYSTEMS[i]->is_news(before, img);
-        dropped = replaces_last(e, it) ? e->last : NULL;
-        if (dropped != NULL)
+        dropped = replaces_last(e, it) ? e->last : nullptr;
+        if (dropped != nullptr)
             list_remove(&dropped->link);
-        e->images += dropped == NULL;
+        e->images += dropped == nullptr;
         e->last = it;
         push(e, it);
     }
@@ -209,7 +209,7 @@ void events_read(struct events *e, void (*fn)(void *arg, struct events_table *ta
     }
     mutex_unlock(&e->lock);
     if (late)
-        fn(arg, NULL);
+        fn(arg, nullptr);
 }
 
 /* --- The thread --- */
@@ -219,7 +219,7 @@ static void image_write(struct events *e, const struct item *it)
     struct events_rows rows = {0};
     struct arena arena;
     arena_init(&arena, 0);
-    if (e->recorded != NULL && it->controller >= 0)
+    if (e->recorded != nullptr && it->controller >= 0)
         events_of_images(e->recorded, it->img, &arena, &rows);
     FOR_EACH (row, rows.list.items, rows.list.count) {
         row->time_ms = it->row.time_ms;
@@ -254,9 +254,9 @@ static void lost_write(struct events *e, int64_t time_ms)
 static int64_t items_write(struct events *e, struct list *queue, struct image *before)
 {
     image_unref(e->recorded);
-    e->recorded = before != NULL ? image_ref(before) : NULL;
+    e->recorded = before != nullptr ? image_ref(before) : nullptr;
     LIST_FOR_EACH (it, queue, struct item, link) {
-        if (it->img != NULL)
+        if (it->img != nullptr)
             image_write(e, it);
         else
             events_table_add(e->table, &it->row, EVENTS_ORIGINAL);
@@ -268,14 +268,14 @@ static int64_t items_write(struct events *e, struct list *queue, struct image *b
  * its reserve. */
 static void queue_write(struct events *e, struct list *queue)
 {
-    struct image *before = e->recorded != NULL ? image_ref(e->recorded) : NULL;
+    struct image *before = e->recorded != nullptr ? image_ref(e->recorded) : nullptr;
     int64_t time_ms = 0, lost = items_write(e, queue, before);
     for (int tries = 1; lost > 0 && e->lost == 0 && tries < TRIES; tries++) {
         usleep(PAUSE_MS * 1000);
         lost = items_write(e, queue, before);
     }
     image_unref(before);
-    for (struct list *link; (link = list_pop_front(queue)) != NULL;) {
+    for (struct list *link; (link = list_pop_front(queue)) != nullptr;) {
         time_ms = CONTAINER_OF(link, struct item, link)->row.time_ms;
         item_free(CONTAINER_OF(link, struct item, link));
     }
@@ -298,13 +298,13 @@ static void events_loop(void *arg)
         e->lost += e->skipped;
         e->skipped = e->images = 0;
         e->queued_bytes = 0;
-        e->last = NULL;
+        e->last = nullptr;
         e->idle = idle;
         mutex_unlock(&e->lock);
         queue_write(e, &queue);
-        if (reader != NULL) {
+        if (reader != nullptr) {
             struct item *it = CONTAINER_OF(reader, struct item, link);
-            it->fn(it->arg, stopped ? NULL : e->table);
+            it->fn(it->arg, stopped ? nullptr : e->table);
             item_free(it);
         } else if (stopped) {
             return;
@@ -326,6 +326,6 @@ void events_stop(struct events *e)
     e->stopped = true;
     mutex_unlock(&e->lock);
     rest_end(&e->rest);
-    pthread_join(e->thread, NULL);
+    pthread_join(e->thread, nullptr);
     events_table_free(e->table);
 }

@@ -9,11 +9,11 @@ static const struct {
     const char *word, *details;
     const char *reason; /* the note's number of ms follows it */
 } WORDS[] = {
-    [NOTE_JOINED] = {"joined", "joined", NULL},
-    [NOTE_RETURNED] = {"joined", "came back as a static member", NULL},
-    [NOTE_REJOINED] = {"rejoined", "asked for a rebalance", NULL},
-    [NOTE_SUBSCRIBED] = {"rejoined", "changed its subscription", NULL},
-    [NOTE_LEFT] = {"left", "left", NULL},
+    [NOTE_JOINED] = {"joined", "joined", nullptr},
+    [NOTE_RETURNED] = {"joined", "came back as a static member", nullptr},
+    [NOTE_REJOINED] = {"rejoined", "asked for a rebalance", nullptr},
+    [NOTE_SUBSCRIBED] = {"rejoined", "changed its subscription", nullptr},
+    [NOTE_LEFT] = {"left", "left", nullptr},
     [NOTE_SILENT] = {"expired", "was removed", "it sent no heartbeat for"},
     [NOTE_NOT_JOINED] = {"late", "was removed", "it did not join the rebalance within"},
     [NOTE_NOT_SYNCED] = {"late", "was removed", "it did not fetch its assignment within"},
@@ -36,7 +36,7 @@ static void member_fill(struct arena *arena, const struct group_note *n, struct 
     row->new_value = slice_from_text(WORDS[n->kind].word);
     row->details = arena_printf(arena, "the client " SLICE_FMT " at " SLICE_FMT " %s",
                                 SLICE_ARG(n->client), SLICE_ARG(host), WORDS[n->kind].details);
-    if (WORDS[n->kind].reason != NULL)
+    if (WORDS[n->kind].reason != nullptr)
         row->reason = arena_printf(arena, "%s %d ms", WORDS[n->kind].reason, n->number);
     else if (n->said.size > 0 && !is_handshake(n->said))
         row->reason = arena_printf(arena, "\"%.*s\"", (int)MIN(n->said.size, SAID_MAX),

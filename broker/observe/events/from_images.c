@@ -41,15 +41,18 @@ struct diff {
 
 static const char *state_of(const struct image_broker *b)
 {
-    return b == NULL ? "unregistered" : b->fenced ? "down" : b->shutting_down ? "stopping" : "up";
+    return b == nullptr       ? "unregistered"
+           : b->fenced        ? "down"
+           : b->shutting_down ? "stopping"
+                              : "up";
 }
 
 /* Returns NULL if nothing happened. */
 static const char *broker_news(const struct image_broker *was, const struct image_broker *is)
 {
-    if (is == NULL)
+    if (is == nullptr)
         return "it was unregistered";
-    if (was == NULL)
+    if (was == nullptr)
         return "it joined the cluster";
     if (!uuid_equal(was->incarnation, is->incarnation))
         return was->shutting_down ? "it registered again after a controlled shutdown"
@@ -58,7 +61,7 @@ static const char *broker_news(const struct image_broker *was, const struct imag
         return "it is up";
     if (!was->fenced && is->fenced)
         return is->shutting_down ? "it is down after a controlled shutdown" : "it is down";
-    return is->shutting_down && !was->shutting_down ? "it is stopping" : NULL;
+    return is->shutting_down && !was->shutting_down ? "it is stopping" : nullptr;
 }
 
 static void demotion_compare(struct diff *d, int32_t id)
@@ -85,7 +88,7 @@ static void broker_compare(struct diff *d, int32_t id)
     const struct image_broker *is = image_find_broker(d->now, id);
     const char *news = broker_news(was, is);
     demotion_compare(d, id);
-    if (news == NULL)
+    if (news == nullptr)
         return;
     struct events_row row = {.kind = SLICE("broker"),
                              .resource = SLICE("broker"),
@@ -108,7 +111,7 @@ static void note(struct diff *d, enum what what, enum cause cause, int32_t from,
 {
     struct shift shift = {(int32_t)what, (int32_t)cause, from, to};
     struct bundle *b = map_find(&d->bundles, MAP_KEY(shift));
-    if (b == NULL) {
+    if (b == nullptr) {
         b = arena_need(d->arena, sizeof(*b));
         b->shift = shift;
         map_put(&d->bundles, MAP_KEY(shift), b);
@@ -134,7 +137,7 @@ static enum cause absence(const struct diff *d, int32_t id)
     const struct image_broker *b = image_find_broker(d->now, id);
     if (!ids_contain(d->is->replicas, d->is->replicas_count, id))
         return MOVED;
-    if (b == NULL || b->fenced)
+    if (b == nullptr || b->fenced)
         return DOWN;
     if (b->shutting_down)
         return STOPPING;
@@ -157,7 +160,7 @@ static bool is_unclean(const struct diff *d)
         bool there = ids_contain(d->is->isr, d->is->isr_count, *id) ||
                      (d->was->reports_count > 0 && absence(d, *id) == UNKNOWN);
         if (partition_has_member(d->was, *id) && there &&
-            (said == NULL || log_report_is_usable(said)))
+            (said == nullptr || log_report_is_usable(said)))
             return false;
     }
     return d->is->leader >= 0;
@@ -234,7 +237,7 @@ static void move_compare(struct diff *d)
 static void topic_compare(struct diff *d, const struct image_topic *topic)
 {
     const struct image_topic *before = image_find_topic_by_id(d->before, topic->id);
-    if (before == NULL || before == topic)
+    if (before == nullptr || before == topic)
         return;
     d->topic = topic;
     for (d->index = 0; d->index < MIN(before->partitions_count, topic->partitions_count);
@@ -311,7 +314,7 @@ void events_of_images(const struct image *before, const struct image *now, struc
     FOR_EACH (b, now->brokers, now->brokers_count)
         broker_compare(&d, (*b)->node_id);
     FOR_EACH (b, before->brokers, before->brokers_count)
-        if (image_find_broker(now, (*b)->node_id) == NULL)
+        if (image_find_broker(now, (*b)->node_id) == nullptr)
             broker_compare(&d, (*b)->node_id);
     FOR_EACH (topic, now->topics, now->topics_count)
         topic_compare(&d, *topic);

@@ -74,7 +74,8 @@ static const struct log_rule RULES[] = {
 
 static struct slice fact(const struct json *line, struct slice key)
 {
-    for (const struct json *it = line != NULL ? line->first : NULL; it != NULL; it = it->next)
+    for (const struct json *it = line != nullptr ? line->first : nullptr; it != nullptr;
+         it = it->next)
         if (slice_equal(it->key, key))
             return it->text;
     return SLICE("");
@@ -82,13 +83,13 @@ static struct slice fact(const struct json *line, struct slice key)
 
 static bool fact_fits(const struct json *line, struct slice key, const char *wanted)
 {
-    return wanted == NULL || slice_equals_text(fact(line, key), wanted);
+    return wanted == nullptr || slice_equals_text(fact(line, key), wanted);
 }
 
 static struct slice fill(struct arena *arena, const struct json *line, const char *text)
 {
     struct buffer b = {0};
-    for (; text != NULL && *text != '\0'; text++) {
+    for (; text != nullptr && *text != '\0'; text++) {
         size_t size = *text == '{' ? strcspn(text, "}") : 0;
         buffer_append_slice(&b, size > 0 ? fact(line, slice_of(text + 1, size - 1))
                                          : slice_of(text, 1));
@@ -114,7 +115,7 @@ static bool rule_apply(struct events *e, const struct log_rule *rule, const char
                 fact_fits(line, SLICE("change"), rule->if_change);
     struct events_row row = {.kind = slice_from_text(rule->kind),
                              .resource = slice_from_text(rule->resource),
-                             .subject = rule->subject != NULL
+                             .subject = rule->subject != nullptr
                                             ? fill(&arena, line, rule->subject)
                                             : arena_printf(&arena, "%d", events_node(e)),
                              .details = fill(&arena, line, rule->details),
@@ -130,7 +131,7 @@ static bool rule_apply(struct events *e, const struct log_rule *rule, const char
 static void rules_apply(struct events *e, const struct log_rule *rule, const char *words,
                         const char *fmt, va_list facts)
 {
-    for (; rule->words != NULL; rule++)
+    for (; rule->words != nullptr; rule++)
         if (strcmp(rule->words, words) == 0 && rule_apply(e, rule, fmt, facts))
             return;
 }

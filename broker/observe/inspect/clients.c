@@ -20,8 +20,8 @@ static bool is_broker(const struct conn *c)
     const struct config *config = c->all->parts.config;
     if (c->principal->node >= 0 || listener_is_controller(c->listener))
         return true;
-    if (c->login != NULL ||
-        (c->tls != NULL && config->controller.security_protocol == SECURITY_SSL))
+    if (c->login != nullptr ||
+        (c->tls != nullptr && config->controller.security_protocol == SECURITY_SSL))
         return false;
     return strncmp(c->client_id, "millrace-", 9) == 0 && c->software_name[0] == '\0' &&
            strcasecmp(listener_name(c->listener), config->inter_broker_listener) == 0;
@@ -44,7 +44,7 @@ static void count_one(struct queue_stats *all, const struct conn *c, int64_t now
         buffer_append(&all->key, "", 1);
     }
     struct inspect_broker_client *client = map_find(&all->clients, buffer_slice(&all->key));
-    if (client == NULL) {
+    if (client == nullptr) {
         FOR_EACH (text, texts, ARRAY_COUNT(texts))
             **text = arena_copy(all->arena, **text);
         client = arena_need(all->arena, sizeof(*client));
@@ -61,7 +61,7 @@ static void count_thread(void *arg)
     struct queue_stats *all = arg;
     int64_t now_ms = clock_monotonic_ms();
     LIST_FOR_EACH (c, &all->thread->conns, struct conn, link)
-        if (c->proxy == NULL && !is_broker(c))
+        if (c->proxy == nullptr && !is_broker(c))
             count_one(all, c, now_ms);
 }
 

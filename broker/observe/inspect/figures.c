@@ -23,7 +23,7 @@ static void disks_fill(struct replicas *replicas, struct inspect_broker_response
         struct statvfs disk;
         struct stat folder;
         if (replicas_dir_failed(replicas, i) || stat(path, &folder) != 0 ||
-            statvfs(path, &disk) != 0 || map_put(&seen, MAP_KEY(folder.st_dev), out) != NULL)
+            statvfs(path, &disk) != 0 || map_put(&seen, MAP_KEY(folder.st_dev), out) != nullptr)
             continue;
         out->disk_total_bytes += (int64_t)(disk.f_blocks * disk.f_frsize);
         out->disk_free_bytes += (int64_t)(disk.f_bavail * disk.f_frsize);
@@ -38,7 +38,7 @@ static void topic_fill(struct request *req, const struct image_topic *topic,
     o->replicas = inspect_broker_replica_array(&req->arena, topic->partitions_count);
     for (int32_t i = 0; i < topic->partitions_count; i++) {
         struct replica *r = replicas_find(req->parts->replicas, topic->id, i);
-        if (r == NULL)
+        if (r == nullptr)
             continue;
         struct replica_view view = replica_view(r);
         replica_unref(r);
@@ -60,7 +60,7 @@ static void topics_fill(struct request *req, struct history *history)
         const struct image_topic *topic =
             all ? img->topics[i] : image_find_topic_by_id(img, in->topic_ids[i]);
         struct inspect_broker_topic *o = &out->topics[out->topics_count];
-        if (topic == NULL)
+        if (topic == nullptr)
             continue;
         topic_fill(req, topic, o);
         o->rates = history_rates(history, HISTORY_TOPIC, topic->name);
@@ -78,7 +78,7 @@ static void times_fill(struct request *req)
         struct replica *r =
             replicas_find(req->parts->replicas, record->topic_id, record->partition);
         out->timestamps[out->timestamps_count++] =
-            r != NULL ? replica_waiting_since(r, record->offset) : -1;
+            r != nullptr ? replica_waiting_since(r, record->offset) : -1;
         replica_unref(r);
         if (clock_monotonic_ms() > deadline_ms)
             break;
@@ -95,7 +95,7 @@ void figures_fill(struct request *req, struct history *history)
         out->connections = atomic_load(&req->conn->all->count);
         out->rates = history_rates(history, HISTORY_BROKER, SLICE(""));
     }
-    if (req->image != NULL)
+    if (req->image != nullptr)
         topics_fill(req, history);
     times_fill(req);
     if (in->clients)

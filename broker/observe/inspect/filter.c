@@ -21,21 +21,21 @@ struct filter *filter_new(struct arena *arena, const struct search_records_reque
 {
     struct filter *f = arena_need(arena, sizeof(*f));
     f->in = in;
-    if (in->json.size > 0 && (f->json = json_filter_read(arena, in->json, why)) == NULL)
-        return NULL;
+    if (in->json.size > 0 && (f->json = json_filter_read(arena, in->json, why)) == nullptr)
+        return nullptr;
     if (in->text.size == 0)
         return f;
-    if (in->text.size > TEXT_BYTES_MAX || regex_new(REGEX_TEXT, in->text, &f->text, NULL) != 0) {
+    if (in->text.size > TEXT_BYTES_MAX || regex_new(REGEX_TEXT, in->text, &f->text, nullptr) != 0) {
         *why = arena_printf(arena, "The text to search for may have at most %d bytes.",
                             TEXT_BYTES_MAX);
-        return NULL;
+        return nullptr;
     }
     return f;
 }
 
 void filter_free(struct filter *f)
 {
-    if (f != NULL)
+    if (f != nullptr)
         regex_free(f->text);
 }
 
@@ -74,7 +74,7 @@ static bool json_matches(const struct filter *f, struct slice value, bool decode
     const struct json *tree =
         decoded ? json_read_strict(&arena, value, SCHEMA_JSON_DEPTH_MAX, &(size_t){0})
                 : json_read(&arena, value);
-    bool matches = tree != NULL && json_filter_matches(f->json, tree);
+    bool matches = tree != nullptr && json_filter_matches(f->json, tree);
     arena_deinit(&arena);
     return matches;
 }
@@ -97,7 +97,7 @@ bool filter_matches(struct filter *f, const struct record *r, struct slice key_j
     FOR_EACH (wanted, f->in->headers, f->in->headers_count)
         if (!has_header(r->headers, wanted))
             return false;
-    return (f->text == NULL || has_text(f, value_json) || has_text(f, key_json) ||
+    return (f->text == nullptr || has_text(f, value_json) || has_text(f, key_json) ||
             text_matches(f, r)) &&
-           (f->json == NULL || json_matches(f, decoded ? value_json : r->value, decoded));
+           (f->json == nullptr || json_matches(f, decoded ? value_json : r->value, decoded));
 }

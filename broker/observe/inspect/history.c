@@ -47,7 +47,7 @@ struct measured {
 static struct subject *subject_see(struct history *h, enum history_subject of, struct slice name)
 {
     struct subject *s = map_find(&h->subjects[of], name);
-    if (s == NULL)
+    if (s == nullptr)
         map_put(&h->subjects[of], name, s = mem_zalloc(sizeof(*s)));
     s->seen = h->step;
     return s;
@@ -97,8 +97,9 @@ static void forget(struct history *h, enum history_subject of)
 static struct replica_view view_of(const struct history *h, const struct image_topic *topic,
                                    int32_t index)
 {
-    struct replica *r = topic != NULL ? replicas_find(h->from->replicas, topic->id, index) : NULL;
-    struct replica_view view = r != NULL ? replica_view(r) : (struct replica_view){0};
+    struct replica *r =
+        topic != nullptr ? replicas_find(h->from->replicas, topic->id, index) : nullptr;
+    struct replica_view view = r != nullptr ? replica_view(r) : (struct replica_view){0};
     replica_unref(r);
     return view;
 }
@@ -193,9 +194,9 @@ static void history_loop(void *arg)
     while (!rest_for(&h->rest, rest_ms)) {
         int64_t now_ms = clock_monotonic_ms();
         struct image *img =
-            replicas_loaded(h->from->replicas) ? quorum_image(h->from->quorum) : NULL;
+            replicas_loaded(h->from->replicas) ? quorum_image(h->from->quorum) : nullptr;
         rest_ms = STEP_MS / 10;
-        if (img == NULL)
+        if (img == nullptr)
             continue;
         h->seconds = last_ms != 0 ? (double)(now_ms - last_ms) / 1000 : 0;
         h->step = last_ms != 0 ? step_at(h, last_ms) + 1 : step_at(h, now_ms);
@@ -222,10 +223,10 @@ struct history *history_start(const struct services *from)
 
 void history_stop(struct history *h)
 {
-    if (h == NULL)
+    if (h == nullptr)
         return;
     rest_end(&h->rest);
-    pthread_join(h->thread, NULL);
+    pthread_join(h->thread, nullptr);
     h->step = 0;
     for (enum history_subject of = HISTORY_BROKER; of <= HISTORY_QUEUE; of++) {
         forget(h, of);
@@ -242,7 +243,7 @@ struct inspect_broker_rates history_rates(struct history *h, enum history_subjec
     struct inspect_broker_rates rates = {SERIES_UNKNOWN, SERIES_UNKNOWN, SERIES_UNKNOWN};
     mutex_lock(&h->lock);
     const struct subject *s = map_find(&h->subjects[of], name);
-    if (s != NULL) {
+    if (s != nullptr) {
         rates.bytes_in = series_at(&s->of[MEASURE_BYTES_IN], INT32_MAX);
         rates.bytes_out = series_at(&s->of[MEASURE_BYTES_OUT], INT32_MAX);
         rates.records_in = series_at(&s->of[MEASURE_RECORDS_IN], INT32_MAX);
@@ -258,6 +259,6 @@ void history_read(struct history *h, enum history_subject of, struct slice name,
     const struct subject *s = map_find(&h->subjects[of], name);
     for (int m = 0; m < MEASURES; m++)
         for (int32_t i = 0; i < SERIES_STEPS; i++)
-            *out++ = s != NULL ? series_at(&s->of[m], first + i) : SERIES_UNKNOWN;
+            *out++ = s != nullptr ? series_at(&s->of[m], first + i) : SERIES_UNKNOWN;
     mutex_unlock(&h->lock);
 }

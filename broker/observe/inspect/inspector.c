@@ -35,7 +35,7 @@ struct inspector *inspector_new(const struct services *from)
 void inspector_start(struct inspector *in)
 {
     mutex_lock(&in->lock);
-    if (in->history == NULL)
+    if (in->history == nullptr)
         in->history = history_start(in->from);
     mutex_unlock(&in->lock);
 }
@@ -98,8 +98,8 @@ void inspector_search(struct inspector *in, struct request *req)
     job->schemas = (struct schema_view){
         .services = in->from,
         .user = arena_text(&req->arena, request_principal(req)->name),
-        .groups =
-            arena_copy(&req->arena, permits != NULL ? permits_client(permits)->groups : SLICE("")),
+        .groups = arena_copy(&req->arena,
+                             permits != nullptr ? permits_client(permits)->groups : SLICE("")),
         .address = arena_copy(&req->arena, conn_address(req->conn)),
         .remembers = true};
     scans_reply(in->searches, req, round_run);

@@ -40,7 +40,7 @@ struct reader {
 
 static void miss(struct reader *r, const char *what)
 {
-    if (r->missing == NULL) {
+    if (r->missing == nullptr) {
         r->missing = what;
         r->missing_at = r->at;
     }
@@ -49,7 +49,7 @@ static void miss(struct reader *r, const char *what)
 
 static bool next_is(const struct reader *r, const char *any)
 {
-    return r->at < r->end && memchr(any, *r->at, strlen(any)) != NULL;
+    return r->at < r->end && memchr(any, *r->at, strlen(any)) != nullptr;
 }
 
 static void blanks_skip(struct reader *r)
@@ -87,7 +87,7 @@ static struct slice text_read(struct reader *r, const char *ends)
     }
     size_t size = (size_t)(++r->at - from);
     const struct json *text = json_read(r->arena, slice_of(from, size));
-    return text != NULL ? text->text : slice_of(from + 1, size - 2);
+    return text != nullptr ? text->text : slice_of(from + 1, size - 2);
 }
 
 /* Reads what follows a [. */
@@ -104,7 +104,7 @@ static void element_read(struct reader *r, struct step *step)
 
 static struct step *path_read(struct reader *r)
 {
-    struct step *path = NULL, **to = &path;
+    struct step *path = nullptr, **to = &path;
     (void)take(r, "$");
     if (r->at == r->end || next_is(r, SIGNS))
         miss(r, "a path such as .order.id");
@@ -184,12 +184,12 @@ const struct json_filter *json_filter_read(struct arena *arena, struct slice tex
     const struct json_filter *f = chain_read(&r, OR);
     if (r.at < r.end)
         miss(&r, "a comparison, \"and\" or \"or\"");
-    if (r.missing == NULL)
+    if (r.missing == nullptr)
         return f;
     *why =
         arena_printf(arena, "The JSON filter needs %s at position %d. An example: .order.id == 42",
                      r.missing, (int)(r.missing_at - text.data) + 1);
-    return NULL;
+    return nullptr;
 }
 
 /* --- Applying --- */
@@ -209,13 +209,14 @@ static bool number_of(struct slice text, long double *out)
 static int digit_at(struct slice text, int power)
 {
     const uint8_t *point = memchr(text.data, '.', text.size);
-    int at = (point != NULL ? (int)(point - text.data) : (int)text.size) - power - (power >= 0);
+    int at = (point != nullptr ? (int)(point - text.data) : (int)text.size) - power - (power >= 0);
     return at >= 0 && at < (int)text.size && isdigit(text.data[at]) ? text.data[at] : '0';
 }
 
 static bool has_exponent(struct slice text)
 {
-    return memchr(text.data, 'e', text.size) != NULL || memchr(text.data, 'E', text.size) != NULL;
+    return memchr(text.data, 'e', text.size) != nullptr ||
+           memchr(text.data, 'E', text.size) != nullptr;
 }
 
 /* For two numbers that are equal as long doubles. Decimals may have more digits. */
@@ -251,11 +252,11 @@ static bool order_of(const struct json_filter *f, const struct json *value, int 
 static bool contains(const struct json_filter *f, const struct json *value)
 {
     int order;
-    for (const struct json *item = value->first; item != NULL; item = item->next)
+    for (const struct json *item = value->first; item != nullptr; item = item->next)
         if (order_of(f, item, &order) && order == 0)
             return true;
     return value->text.size > 0 &&
-           memmem(value->text.data, value->text.size, f->wanted.data, f->wanted.size) != NULL;
+           memmem(value->text.data, value->text.size, f->wanted.data, f->wanted.size) != nullptr;
 }
 
 static bool compare(const struct json_filter *f, const struct json *value)
@@ -273,13 +274,13 @@ static bool compare(const struct json_filter *f, const struct json *value)
 
 static bool follow(const struct json_filter *f, const struct step *step, const struct json *value)
 {
-    if (step == NULL)
+    if (step == nullptr)
         return compare(f, value);
     bool named = !slice_is_null(step->name);
     int index = 0;
     if (value->kind != (named ? JSON_MAP : JSON_LIST))
         return false;
-    for (const struct json *item = value->first; item != NULL; item = item->next, index++)
+    for (const struct json *item = value->first; item != nullptr; item = item->next, index++)
         if ((named ? slice_equal(item->key, step->name)
                    : step->index < 0 || step->index == index) &&
             follow(f, step->next, item))

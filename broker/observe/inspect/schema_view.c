@@ -8,7 +8,7 @@
 
 enum schema_home schema_home_of(const struct services *services)
 {
-    if (services->subsystems->schema_client != NULL)
+    if (services->subsystems->schema_client != nullptr)
         return SCHEMAS_EXTERNAL;
     return registry_is_on(services->subsystems->registry) ? SCHEMAS_OWN : SCHEMAS_NOWHERE;
 }
@@ -23,7 +23,7 @@ static int ask(void *arg, const struct sr_request *request, struct buffer *answe
         buffer_printf(answer, "Looking up schemas took too long. Try again.");
         return 0;
     }
-    if (all->schema_client != NULL)
+    if (all->schema_client != nullptr)
         return sr_external_get(all->schema_client, request->path, v->remembers, answer);
     struct registry_request own = {.method = "GET",
                                    .target = slice_from_text(request->path),
@@ -38,10 +38,10 @@ static bool lacks(void *arg, const struct envelope *named)
 {
     const struct schema_view *v = arg;
     struct image *img = quorum_image(v->services->quorum);
-    bool missing = img == NULL || registry_find(img, named) == NULL;
-    for (const struct image_schema *in = NULL;
-         img != NULL && missing && !named->has_guid && (in = schemas_contexts(img, in)) != NULL;)
-        missing = schemas_find(img, in->context, named->id) == NULL;
+    bool missing = img == nullptr || registry_find(img, named) == nullptr;
+    for (const struct image_schema *in = nullptr; img != nullptr && missing && !named->has_guid &&
+                                                  (in = schemas_contexts(img, in)) != nullptr;)
+        missing = schemas_find(img, in->context, named->id) == nullptr;
     image_unref(img);
     return missing;
 }
@@ -50,9 +50,10 @@ struct slice schema_view_topic(const struct schema_view *view, struct uuid topic
                                struct arena *arena)
 {
     struct image *img = quorum_image(view->services->quorum);
-    const struct image_topic *topic = img != NULL ? image_find_topic_by_id(img, topic_id) : NULL;
-    struct slice name = topic != NULL ? arena_copy(arena, topic->name) : SLICE("");
-    struct slice context = topic != NULL && schema_home_of(view->services) != SCHEMAS_EXTERNAL
+    const struct image_topic *topic =
+        img != nullptr ? image_find_topic_by_id(img, topic_id) : nullptr;
+    struct slice name = topic != nullptr ? arena_copy(arena, topic->name) : SLICE("");
+    struct slice context = topic != nullptr && schema_home_of(view->services) != SCHEMAS_EXTERNAL
                                ? validation_settings_of(topic, PART_VALUE).context
                                : SLICE("");
     if (context.size > 0)
@@ -65,5 +66,5 @@ struct slice schema_view_topic(const struct schema_view *view, struct uuid topic
 struct sr_client schema_view_client(struct schema_view *view)
 {
     bool external = schema_home_of(view->services) == SCHEMAS_EXTERNAL;
-    return (struct sr_client){ask, external ? NULL : lacks, view};
+    return (struct sr_client){ask, external ? nullptr : lacks, view};
 }

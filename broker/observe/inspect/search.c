@@ -83,7 +83,7 @@ static enum error_code source_open(const struct search *s, struct replicas *repl
     struct search_records_partition_result *at = &src->part.at;
     struct replica *r = src->replica = replicas_find(replicas, s->in->topic_id, at->index);
     int64_t end = at->end >= 0 ? at->end : INT64_MAX;
-    enum error_code err = r != NULL ? lower_to(s, r, LATEST, &end) : ERR_NOT_LEADER_OR_FOLLOWER;
+    enum error_code err = r != nullptr ? lower_to(s, r, LATEST, &end) : ERR_NOT_LEADER_OR_FOLLOWER;
     if (err == ERR_NONE && at->end < 0 && s->in->until_time >= 0)
         err = lower_to(s, r, s->in->until_time, &end);
     int64_t position = at->position >= 0 ? at->position : end;
@@ -131,7 +131,7 @@ static enum error_code piece_read(struct search *s, const struct source *src, in
                                 .upto = s->upto,
                                 .bytes_max = src->piece_bytes,
                                 .at_least_one = true,
-                                .aborted = s->in->uncommitted ? NULL : aborted_add,
+                                .aborted = s->in->uncommitted ? nullptr : aborted_add,
                                 .arg = s};
     struct partition_read got = {0};
     int32_t better;
@@ -160,7 +160,7 @@ static enum error_code piece_read(struct search *s, const struct source *src, in
 
 static struct sr_decoded decode(const struct search *s, const struct record *r, enum sr_part part)
 {
-    if (s->decoder == NULL)
+    if (s->decoder == nullptr)
         return (struct sr_decoded){0};
     if (clock_monotonic_ms() > s->deadline_ms + OVERTIME_MS)
         return (struct sr_decoded){.problem = SLICE("Its batch takes too long to decode.")};
@@ -320,7 +320,7 @@ static enum error_code step_backwards(struct search *s, struct source *src)
 static void step(struct search *s, struct replicas *replicas, struct source *src)
 {
     struct search_records_partition_result *at = &src->part.at;
-    enum error_code err = src->replica == NULL ? source_open(s, replicas, src) : ERR_NONE;
+    enum error_code err = src->replica == nullptr ? source_open(s, replicas, src) : ERR_NONE;
     if (err == ERR_NONE)
         move_to(s, src, at->position);
     if (err == ERR_NONE && at->state == PART_OPEN)
@@ -368,11 +368,11 @@ void search_run(struct replicas *replicas, struct sr_client registry, struct sli
                       .bytes_max = (size_t)MIN(bytes_max, SELECTION_BYTES_MAX),
                       .bound = in->bound},
     };
-    if (s.filter == NULL) {
+    if (s.filter == nullptr) {
         out->error_code = ERR_INVALID_REQUEST;
         return;
     }
-    s.decoder = in->decode ? sr_decoder_new(registry) : NULL;
+    s.decoder = in->decode ? sr_decoder_new(registry) : nullptr;
     struct source *sources = arena_need(arena, sizeof(*sources) * (size_t)in->partitions_count);
     FOR_EACH (p, in->partitions, in->partitions_count)
         sources[p - in->partitions] = (struct source){

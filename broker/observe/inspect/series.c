@@ -7,9 +7,9 @@
 
 void series_deinit(struct series *s, int *rings_left)
 {
-    *rings_left += s->ring != NULL;
+    *rings_left += s->ring != nullptr;
     free(s->ring);
-    s->ring = NULL;
+    s->ring = nullptr;
 }
 
 void series_set(struct series *s, int32_t step, float value, int *rings_left)
@@ -19,13 +19,13 @@ void series_set(struct series *s, int32_t step, float value, int *rings_left)
             series_deinit(s, rings_left);
         return;
     }
-    if (s->since != 0 && s->ring == NULL && *rings_left > 0) {
+    if (s->since != 0 && s->ring == nullptr && *rings_left > 0) {
         --*rings_left;
         s->ring = mem_alloc(SERIES_STEPS * sizeof(*s->ring));
         FOR_EACH (old, s->ring, SERIES_STEPS)
             *old = SERIES_UNKNOWN;
     }
-    for (int32_t i = MAX(s->since, step - SERIES_STEPS); s->ring != NULL && i < step; i++)
+    for (int32_t i = MAX(s->since, step - SERIES_STEPS); s->ring != nullptr && i < step; i++)
         s->ring[i % SERIES_STEPS] = s->value;
     s->value = value;
     s->since = step;
@@ -35,5 +35,5 @@ float series_at(const struct series *s, int32_t step)
 {
     if (s->since != 0 && step >= s->since)
         return s->value;
-    return s->ring != NULL && step > 0 ? s->ring[step % SERIES_STEPS] : SERIES_UNKNOWN;
+    return s->ring != nullptr && step > 0 ? s->ring[step % SERIES_STEPS] : SERIES_UNKNOWN;
 }

@@ -12,7 +12,7 @@ static bool is_wanted(const char *collect, const char *name, bool longer)
         if (entry.size > 0 && strncmp(name, (const char *)entry.data, compared) == 0)
             return true;
     }
-    return collect == NULL;
+    return collect == nullptr;
 }
 
 bool exposition_wants(const struct exposition *e, const char *beginning)

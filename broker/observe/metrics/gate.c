@@ -33,7 +33,7 @@ static bool is_secured(const struct config *config)
     FOR_EACH (l, config->listeners, config->listeners_count)
         if (needs_login(config, l))
             return true;
-    return config_text(config, CONFIG_AUTHORIZER) != NULL ||
+    return config_text(config, CONFIG_AUTHORIZER) != nullptr ||
            (!config->is_broker && config->controller.security_protocol != SECURITY_PLAINTEXT);
 }
 
@@ -41,12 +41,12 @@ struct gate *gate_new(const struct config *config)
 {
     const char *password = config_text(config, CONFIG_METRICS_PASSWORD);
     struct buffer both = {0};
-    if (password == NULL && !is_secured(config))
-        return NULL;
+    if (password == nullptr && !is_secured(config))
+        return nullptr;
     struct gate *g = mem_zalloc(sizeof(*g));
     g->failures = login_failures_new();
-    g->has_password = password != NULL;
-    if (password == NULL)
+    g->has_password = password != nullptr;
+    if (password == nullptr)
         return g;
     buffer_printf(&both, "%s:%s", config_text(config, CONFIG_METRICS_USER), password);
     SHA256(both.data, both.size, g->digest);
@@ -56,7 +56,7 @@ struct gate *gate_new(const struct config *config)
 
 void gate_free(struct gate *g)
 {
-    if (g != NULL)
+    if (g != nullptr)
         login_failures_free(g->failures);
     free(g);
 }
@@ -67,7 +67,7 @@ static bool is_right(const struct gate *g, const char *given)
     struct buffer both = {0};
     bool right = g->has_password && strncasecmp(given, SCHEME, strlen(SCHEME)) == 0 &&
                  base64_decode(slice_from_text(given + strlen(SCHEME)), &both) &&
-                 SHA256(both.data, both.size, digest) != NULL &&
+                 SHA256(both.data, both.size, digest) != nullptr &&
                  CRYPTO_memcmp(digest, g->digest, sizeof(digest)) == 0;
     buffer_deinit(&both);
     return right;
@@ -90,9 +90,9 @@ static void failure_log(struct gate *g, const struct answer *a)
 bool gate_refuses(struct gate *g, struct answer *a)
 {
     const char *given = answer_asked(a, "Authorization");
-    if (g == NULL || (given != NULL && is_right(g, given)))
+    if (g == nullptr || (given != nullptr && is_right(g, given)))
         return false;
-    if (given != NULL)
+    if (given != nullptr)
         failure_log(g, a);
     answer_header(a, "WWW-Authenticate", SCHEME "realm=\"metrics\"");
     answer_text(

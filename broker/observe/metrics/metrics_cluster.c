@@ -39,15 +39,15 @@ static const struct metric_family PARTITION[VALUES_COUNT] = {
 static void broker_row(const void *arg, int family, size_t i, struct exposition *e)
 {
     const struct image *img = survey_image(arg);
-    const struct image_broker *b = i > 0 ? img->brokers[i - 1] : NULL;
+    const struct image_broker *b = i > 0 ? img->brokers[i - 1] : nullptr;
     int here = 0;
-    if (b == NULL && family == BROKERS) {
+    if (b == nullptr && family == BROKERS) {
         FOR_EACH (other, img->brokers, img->brokers_count)
             here += !(*other)->fenced;
         metric_row(e, BROKER[family].name);
         metric_value(e, here);
     }
-    if (b == NULL || family == BROKERS || b->fenced || b->endpoints_count == 0)
+    if (b == nullptr || family == BROKERS || b->fenced || b->endpoints_count == 0)
         return;
     char address[300];
     snprintf(address, sizeof(address), SLICE_FMT ":%d", SLICE_ARG(b->endpoints[0].host),

@@ -53,8 +53,8 @@ static int64_t lag_of(const struct survey_offset *o)
 
 static void sum_add(struct metrics_groups *g, const struct survey_offset *o)
 {
-    struct topic_sums *s = g->sums.count > 0 ? &g->sums.items[g->sums.count - 1] : NULL;
-    if (s == NULL || s->first->partition->topic != o->partition->topic ||
+    struct topic_sums *s = g->sums.count > 0 ? &g->sums.items[g->sums.count - 1] : nullptr;
+    if (s == nullptr || s->first->partition->topic != o->partition->topic ||
         !slice_equal(s->first->group, o->group)) {
         vec_push(&g->sums, ((struct topic_sums){.first = o}));
         s = &g->sums.items[g->sums.count - 1];
@@ -79,7 +79,7 @@ struct metrics_groups *metrics_groups_read(const struct survey *survey)
 
 void metrics_groups_free(struct metrics_groups *g)
 {
-    if (g != NULL)
+    if (g != nullptr)
         vec_deinit(&g->sums);
     free(g);
 }

@@ -19,8 +19,8 @@ static void demotions_print(const struct services *from, struct exposition *e)
                       "controller reports it."))
         return;
     quorum_status(from->quorum, &status);
-    struct image *img = status.leader ? quorum_image(from->quorum) : NULL;
-    for (int i = 0; img != NULL && i < img->brokers_count; i++) {
+    struct image *img = status.leader ? quorum_image(from->quorum) : nullptr;
+    for (int i = 0; img != nullptr && i < img->brokers_count; i++) {
         metric_row(e, NAME);
         metric_label_number(e, "broker", img->brokers[i]->node_id);
         metric_value(e, img->brokers[i]->demotion.kind != DEMOTION_NONE);

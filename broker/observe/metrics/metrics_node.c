@@ -35,7 +35,7 @@ static void connections_print(const struct services *from, struct exposition *e)
     if (!metric_begin(e, "kafka_server_socket_server_metrics_connection_count", "gauge",
                       "Open connections of each listener."))
         return;
-    for (int i = 0; (l = server_listener(from->server, i)) != NULL; i++) {
+    for (int i = 0; (l = server_listener(from->server, i)) != nullptr; i++) {
         metric_row(e, "kafka_server_socket_server_metrics_connection_count");
         metric_label(e, "listener", slice_from_text(listener_name(l)));
         metric_value(e, listener_connections(l));
@@ -60,8 +60,8 @@ static void logins_print(const struct services *from, struct exposition *e)
         const struct metric_family *f = &LOGINS[end];
         if (!metric_begin(e, f->name, f->type, f->help))
             continue;
-        for (int i = 0; (l = server_listener(from->server, i)) != NULL; i++) {
-            if (listener_sasl(l) == NULL)
+        for (int i = 0; (l = server_listener(from->server, i)) != nullptr; i++) {
+            if (listener_sasl(l) == nullptr)
                 continue;
             metric_row(e, f->name);
             metric_label(e, "listener", slice_from_text(listener_name(l)));
@@ -76,10 +76,10 @@ static void mechanisms_print(const struct services *from, struct exposition *e)
     static const char NAME[] = "millrace_logins_total";
     if (!metric_begin(e, NAME, "counter", "Logins by SASL, first and repeated ones."))
         return;
-    for (int i = 0; (l = server_listener(from->server, i)) != NULL; i++) {
+    for (int i = 0; (l = server_listener(from->server, i)) != nullptr; i++) {
         const struct sasl *sasl = listener_sasl(l);
         int32_t count = 0;
-        const struct slice *names = sasl != NULL ? sasl_mechanisms(sasl, &count) : NULL;
+        const struct slice *names = sasl != nullptr ? sasl_mechanisms(sasl, &count) : nullptr;
         for (int m = 0; m < count; m++) {
             for (int good = 0; good <= 1; good++) {
                 metric_row(e, NAME);
@@ -101,9 +101,9 @@ static void strangers_print(const struct services *from, struct exposition *e)
     const struct listener *l;
     if (!metric_begin(e, NAME, "counter", "Connections that a limit closed before their login."))
         return;
-    for (int i = 0; (l = server_listener(from->server, i)) != NULL; i++) {
+    for (int i = 0; (l = server_listener(from->server, i)) != nullptr; i++) {
         const struct strangers *s = listener_strangers(l);
-        for (int end = 0; s != NULL && end < STRANGER_ENDS; end++) {
+        for (int end = 0; s != nullptr && end < STRANGER_ENDS; end++) {
             metric_row(e, NAME);
             metric_label(e, "listener", slice_from_text(listener_name(l)));
             metric_label(e, "reason", slice_from_text(REASONS[end]));

@@ -12,20 +12,20 @@ static double resident_bytes(void)
 {
     char text[128] = "";
     FILE *f = fopen("/proc/self/statm", "re"); /* in pages: total, resident, … */
-    if (f == NULL)
+    if (f == nullptr)
         return 0;
-    char *resident = fgets(text, sizeof(text), f) ? strchr(text, ' ') : NULL;
+    char *resident = fgets(text, sizeof(text), f) ? strchr(text, ' ') : nullptr;
     fclose(f);
-    return resident ? (double)strtol(resident, NULL, 10) * (double)sysconf(_SC_PAGESIZE) : 0;
+    return resident ? (double)strtol(resident, nullptr, 10) * (double)sysconf(_SC_PAGESIZE) : 0;
 }
 
 static int open_files(void)
 {
     int count = 0;
     DIR *dir = opendir("/proc/self/fd");
-    while (dir != NULL && readdir(dir) != NULL)
+    while (dir != nullptr && readdir(dir) != nullptr)
         count++;
-    if (dir != NULL)
+    if (dir != nullptr)
         closedir(dir);
     return MAX(count - 3, 0); /* without ".", "..", and the folder itself */
 }
@@ -40,17 +40,17 @@ static void disk_print(struct exposition *e)
 {
     char line[128];
     FILE *f = fopen("/proc/self/io", "re");
-    while (f != NULL && fgets(line, sizeof(line), f) != NULL) {
+    while (f != nullptr && fgets(line, sizeof(line), f) != nullptr) {
         if (strncmp(line, "read_bytes: ", 12) == 0)
             metric_one(e, "kafka_server_kafkaserver_linux_disk_read_bytes", "gauge",
                        "Bytes that the process has read from disks.",
-                       (double)strtoll(line + 12, NULL, 10));
+                       (double)strtoll(line + 12, nullptr, 10));
         if (strncmp(line, "write_bytes: ", 13) == 0)
             metric_one(e, "kafka_server_kafkaserver_linux_disk_write_bytes", "gauge",
                        "Bytes that the process has written to disks.",
-                       (double)strtoll(line + 13, NULL, 10));
+                       (double)strtoll(line + 13, nullptr, 10));
     }
-    if (f != NULL)
+    if (f != nullptr)
         fclose(f);
 }
 

@@ -134,7 +134,7 @@ void metrics_quorum_print(const struct services *from, struct exposition *e)
     struct quorum_status status;
     struct image *img = quorum_image(from->quorum);
     quorum_status(from->quorum, &status);
-    if (img != NULL)
+    if (img != nullptr)
         image_print(from, img, status.leader, e);
     metric_one(e, "kafka_controller_controllerstats_uncleanleaderelections_total", "counter",
                "Partitions whose new leader may lack committed records. Only the active controller "

@@ -105,11 +105,11 @@ static void partition_read_into(struct metrics_topics *t, const struct services 
                                 const struct image_topic *topic, int32_t index)
 {
     const struct image_partition *p = &topic->partitions[index];
-    struct replica *r = NULL;
+    struct replica *r = nullptr;
     FOR_EACH (id, p->replicas, p->replicas_count)
         if (*id == from->self->id)
             r = replicas_find(from->replicas, topic->id, index);
-    if (r == NULL)
+    if (r == nullptr)
         return;
     struct replica_view view = replica_view(r);
     replica_unref(r);
@@ -142,7 +142,7 @@ struct metrics_topics *metrics_topics_read(const struct services *from)
     replicas_traffic_total(from->replicas, all.sums);
     vec_push(&t->topics, all);
     t->img = quorum_image(from->quorum);
-    for (int i = 0; t->img != NULL && i < t->img->topics_count; i++) {
+    for (int i = 0; t->img != nullptr && i < t->img->topics_count; i++) {
         const struct image_topic *topic = t->img->topics[i];
         topic_read(t, from->replicas, topic);
         bool each = config_number(from->config, CONFIG_METRICS_PARTITIONS) != 0;
@@ -154,7 +154,7 @@ struct metrics_topics *metrics_topics_read(const struct services *from)
 
 void metrics_topics_free(struct metrics_topics *t)
 {
-    if (t == NULL)
+    if (t == nullptr)
         return;
     vec_deinit(&t->topics);
     vec_deinit(&t->partitions);
@@ -166,10 +166,10 @@ static void topic_row(const void *arg, int family, size_t i, struct exposition *
 {
     const struct metrics_topics *t = arg;
     const struct topic_row *row = &t->topics.items[i];
-    if (row->topic != NULL && family == TRAFFIC_REPLICA_BYTES_OUT)
+    if (row->topic != nullptr && family == TRAFFIC_REPLICA_BYTES_OUT)
         return; /* Kafka has only the sum */
     metric_row(e, TRAFFIC[family].name);
-    if (row->topic != NULL)
+    if (row->topic != nullptr)
         metric_label(e, "topic", row->topic->name);
     metric_value(e, (int64_t)row->sums[family]);
 }

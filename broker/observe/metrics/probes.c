@@ -36,7 +36,7 @@ struct probes {
 
 static const char *why_not_live(struct probes *p)
 {
-    return net_stuck_ms(p->from.net) > STUCK_MS ? "A network thread is stuck.\n" : NULL;
+    return net_stuck_ms(p->from.net) > STUCK_MS ? "A network thread is stuck.\n" : nullptr;
 }
 
 /* A partition without a leader does not count: it waits for another node. */
@@ -58,7 +58,7 @@ static void surveyed(void *arg, const struct reach *r)
     struct probes *p = arg;
     const struct reach_cut *cut = reach_own_cut(r, p->from.self->id);
     mutex_lock(&p->lock);
-    if (cut != NULL)
+    if (cut != nullptr)
         snprintf(p->cut, sizeof(p->cut), "Node %d does not reach the %s of node %d: %s.\n",
                  cut->from, reach_port_name(cut), cut->to, cut->error);
     else
@@ -85,7 +85,7 @@ static void survey_start(struct probes *p)
 static const char *why_not_linked(struct probes *p)
 {
     if (p->linked || clock_monotonic_ms() - p->started_ms > CATCH_UP_MS)
-        return NULL;
+        return nullptr;
     survey_start(p);
     mutex_lock(&p->lock);
     memcpy(p->said, p->cut, sizeof(p->cut));
@@ -145,7 +145,7 @@ static const char *why_not_ready(struct probes *p)
     if (!p->is_broker)
         return why_not_linked(p);
     struct image *img = quorum_image(p->from.quorum);
-    if (img == NULL)
+    if (img == nullptr)
         return "The node waits for the cluster.\n";
     const char *why = why_not_serving(p, img);
     image_unref(img);
@@ -160,7 +160,7 @@ bool probes_serve(struct probes *p, struct answer *a)
     if (answer_refuses_changes(a))
         return true;
     const char *why = live ? why_not_live(p) : why_not_ready(p);
-    answer_text(a, why != NULL ? HTTP_SERVUNAVAIL : HTTP_OK, why != NULL ? why : "ok\n");
+    answer_text(a, why != nullptr ? HTTP_SERVUNAVAIL : HTTP_OK, why != nullptr ? why : "ok\n");
     return true;
 }
 
@@ -181,7 +181,7 @@ void probes_started(struct probes *p)
 
 void probes_free(struct probes *p)
 {
-    if (p != NULL)
+    if (p != nullptr)
         mutex_deinit(&p->lock);
     free(p);
 }

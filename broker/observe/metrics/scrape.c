@@ -91,7 +91,7 @@ static void go_on(void *arg)
 
 static void tables_choose(struct scrape *s)
 {
-    if (s->cluster && survey_image(s->survey) != NULL) {
+    if (s->cluster && survey_image(s->survey) != nullptr) {
         metrics_cluster_tables(s->survey, s->tables);
         s->tables_count += METRICS_CLUSTER_TABLES;
     } else if (!s->cluster) {
@@ -132,10 +132,10 @@ static char *query_value(struct evhttp_request *req, const char *name)
 {
     struct evkeyvalq query = {0};
     const char *text = evhttp_uri_get_query(evhttp_request_get_evhttp_uri(req));
-    char *value = NULL;
-    if (text != NULL && evhttp_parse_query_str(text, &query) == 0) {
+    char *value = nullptr;
+    if (text != nullptr && evhttp_parse_query_str(text, &query) == 0) {
         const char *found = evhttp_find_header(&query, name);
-        value = found != NULL ? mem_strdup(found) : NULL;
+        value = found != nullptr ? mem_strdup(found) : nullptr;
         evhttp_clear_headers(&query);
     }
     return value;
@@ -167,7 +167,7 @@ static void scrape_start(struct scrapes *all, struct answer *a, bool cluster) ON
     struct survey_options options = {
         .groups = exposition_wants(&s->e, "kafka_consumergroup_"),
         .times = s->partitions,
-        .led = !cluster && groups != NULL && strcmp(groups, "led") == 0,
+        .led = !cluster && groups != nullptr && strcmp(groups, "led") == 0,
         .partitions = cluster && s->partitions && exposition_wants(&s->e, "kafka_topic_partition_"),
     };
     free(groups);

@@ -63,7 +63,7 @@ static struct survey_partition *partition_add(struct survey *s, const struct ima
         int64_t index;
     } key = {topic, index};
     struct survey_partition *p = map_find(&s->found, MAP_KEY(key));
-    if (p != NULL)
+    if (p != nullptr)
         return p;
     p = arena_need(&s->arena, sizeof(*p));
     *p = (struct survey_partition){topic, index, topic->partitions[index].leader, SURVEY_UNKNOWN,
@@ -87,7 +87,7 @@ static void group_read(struct survey *s, struct slice group)
         const struct image_topic *topic = image_find_topic(s->img, c->topic);
         const struct image_partition *p = image_find_partition(topic, c->partition);
         /* Below 0, the offset names no record: for kafkajs, -2 means "from the beginning". */
-        if (p == NULL || c->offset < 0 || (s->options.led && p->leader != s->from.self->id))
+        if (p == nullptr || c->offset < 0 || (s->options.led && p->leader != s->from.self->id))
             continue;
         struct survey_offset offset = {group, c->offset, partition_add(s, topic, c->partition),
                                        SURVEY_UNKNOWN};
@@ -182,9 +182,9 @@ static void offsets_ask(struct survey *s, struct client *client, struct survey_p
     in.replica_id = -1;
     in.topics = list_offsets_topic_array(&arena, count);
     struct list_offsets_partition *all = list_offsets_partition_array(&arena, count);
-    struct list_offsets_topic *t = NULL;
+    struct list_offsets_topic *t = nullptr;
     for (int i = 0; i < count; i++) {
-        if (t == NULL || !slice_equal(t->name, list[i]->topic->name)) {
+        if (t == nullptr || !slice_equal(t->name, list[i]->topic->name)) {
             t = &in.topics[in.topics_count++];
             t->name = list[i]->topic->name;
             t->partitions = &all[i];
@@ -203,7 +203,7 @@ static void offsets_ask(struct survey *s, struct client *client, struct survey_p
 static void offsets_look_up(struct replicas *replicas, struct survey_partition *p)
 {
     struct replica *r = replicas_find(replicas, p->topic->id, p->index);
-    if (r == NULL)
+    if (r == nullptr)
         return;
     struct replica_view view = replica_view(r);
     replica_unref(r);
@@ -238,7 +238,7 @@ static int by_name(const void *a, const void *b)
 static void leader_ask(struct survey *s, struct leader *l)
 {
     thread_assert(&NET);
-    if (l->client == NULL)
+    if (l->client == nullptr)
         return;
     qsort(l->partitions.items, l->partitions.count, sizeof(*l->partitions.items), by_name);
     for (size_t i = 0; i < l->partitions.count; i += QUESTION_MAX) {
@@ -316,7 +316,7 @@ static void own_times_read(void *arg)
         if (p->leader != s->from.self->id || !lags(o))
             continue;
         struct replica *r = replicas_find(s->from.replicas, p->topic->id, p->index);
-        o->time_ms = r != NULL ? replica_waiting_since(r, o->committed) : SURVEY_UNKNOWN;
+        o->time_ms = r != nullptr ? replica_waiting_since(r, o->committed) : SURVEY_UNKNOWN;
         replica_unref(r);
     }
     net_call(s->thread, end, s);
@@ -427,7 +427,7 @@ struct survey *survey_start(const struct services *from, struct net_thread *thre
                          .busy = true};
     arena_init(&s->arena, 0);
     s->img = quorum_image(from->quorum);
-    if (s->img != NULL)
+    if (s->img != nullptr)
         work_queue_run_urgent(from->scans, tables_read, s);
     else
         net_call(thread, end, s);
@@ -436,7 +436,7 @@ struct survey *survey_start(const struct services *from, struct net_thread *thre
 
 void survey_free(struct survey *s)
 {
-    if (s == NULL)
+    if (s == nullptr)
         return;
     s->canceled = true;
     if (!s->busy)
@@ -469,5 +469,5 @@ struct survey_partition *const *survey_partitions(const struct survey *s, size_t
 struct metric_table survey_table(const struct survey *s, int row)
 {
     const struct survey_part *p = &s->parts[row];
-    return p->rule != NULL ? p->rule->table(p) : (struct metric_table){0};
+    return p->rule != nullptr ? p->rule->table(p) : (struct metric_table){0};
 }

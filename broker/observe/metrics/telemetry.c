@@ -68,7 +68,7 @@ static void instance_free(struct instance *i)
 
 void telemetry_free(struct telemetry *t)
 {
-    if (t == NULL)
+    if (t == nullptr)
         return;
     MAP_FOR_EACH (entry, &t->instances)
         instance_free(entry->value);
@@ -142,7 +142,7 @@ static int32_t setting_interval(const struct image_resource *r)
     char text[16] = "";
     struct slice set = setting(r, "interval.ms");
     memcpy(text, set.data, MIN(set.size, sizeof(text) - 1));
-    return set.size > 0 ? (int32_t)strtol(text, NULL, 10) : INTERVAL_MS;
+    return set.size > 0 ? (int32_t)strtol(text, nullptr, 10) : INTERVAL_MS;
 }
 
 /* Combines all subscriptions that match this client. It gets all of their metrics and the shortest
@@ -153,7 +153,7 @@ static void subscription_make(struct instance *i, const struct image_resources *
     i->interval_ms = INTERVAL_MS;
     buffer_clear(&i->metrics);
     bool all = false;
-    for (int k = 0; rs != NULL && k < rs->count; k++) {
+    for (int k = 0; rs != nullptr && k < rs->count; k++) {
         const struct image_resource *r = &rs->items[k];
         if (r->kind != RESOURCE_CLIENT_METRICS || !is_meant(setting(r, "match"), client))
             continue;
@@ -190,7 +190,7 @@ static bool is_old(const struct instance *i, int64_t now_ms)
 static void make_room(struct telemetry *t, int64_t now_ms)
 {
     struct map_entry *entry;
-    while ((entry = map_next(&t->instances, NULL)) != NULL &&
+    while ((entry = map_next(&t->instances, nullptr)) != nullptr &&
            (t->instances.count >= INSTANCES_MAX || is_old(entry->value, now_ms)))
         forget(t, entry->value);
 }
@@ -221,7 +221,7 @@ static struct instance *instance_get(struct telemetry *t, const struct image *im
         t->version++;
     }
     struct instance *i = map_remove(&t->instances, MAP_KEY(client->instance));
-    if (i == NULL) {
+    if (i == nullptr) {
         make_room(t, now_ms);
         i = mem_zalloc(sizeof(*i));
         i->id = client->instance;
@@ -291,7 +291,7 @@ static enum error_code push_check(struct instance *i, const struct telemetry_pus
     i->asks_again = true;
     if (push->subscription != i->subscription)
         return ERR_UNKNOWN_SUBSCRIPTION_ID;
-    if (codec_name(push->codec) == NULL || push->codec < CODEC_NONE)
+    if (codec_name(push->codec) == nullptr || push->codec < CODEC_NONE)
         return ERR_UNSUPPORTED_COMPRESSION_TYPE;
     i->asks_again = false;
     if (push->metrics.size > bytes_max)
@@ -359,8 +359,8 @@ enum error_code telemetry_push(struct telemetry *t, const struct image *img,
     }
     mutex_lock(&t->lock);
     struct instance *i = map_find(&t->instances, MAP_KEY(client->instance));
-    bool first = i != NULL && i->pushes == 0;
-    if (i != NULL && push->metrics.size > 0)
+    bool first = i != nullptr && i->pushes == 0;
+    if (i != nullptr && push->metrics.size > 0)
         push_keep(t, i, client->payer, &text);
     mutex_unlock(&t->lock);
     buffer_deinit(&text);
@@ -396,7 +396,7 @@ bool telemetry_page_write(struct telemetry_page *page, int64_t now_ms, size_t pi
     mutex_lock(&t->lock);
     for (; page->written < page->count && out->size < piece_bytes; page->written++) {
         const struct instance *i = map_find(&t->instances, MAP_KEY(page->ids[page->written]));
-        if (i == NULL || is_old(i, now_ms) || i->terminating)
+        if (i == nullptr || is_old(i, now_ms) || i->terminating)
             continue;
         buffer_printf(out, "kafka_client_telemetry_pushes_total{" SLICE_FMT "} %lld\n",
                       SLICE_ARG(buffer_slice(&i->labels)), (long long)i->pushes);

@@ -78,7 +78,7 @@ struct causes causes_read(const struct image *img, struct troubles *t, struct ar
     struct trouble_list list = {0};
     troubles_list_all(t, &list);
     vec_sort(&list.all, by_subject);
-    size_t brokers = img != NULL ? (size_t)img->brokers_count : 0;
+    size_t brokers = img != nullptr ? (size_t)img->brokers_count : 0;
     struct causes c = {.rows = arena_need(arena, (brokers + list.all.count) * sizeof(*c.rows))};
     for (size_t i = 0; i < brokers; i++) {
         if (img->brokers[i]->demotion.kind != DEMOTION_NONE)
@@ -101,7 +101,7 @@ void causes_add_voters(struct causes *c, const struct image *img, const struct v
         rows[i] = c->rows[i];
     c->rows = rows;
     FOR_EACH (row, facts->roll, facts->roll_count)
-        if (row->silent && image_find_broker(img, row->node) == NULL)
+        if (row->silent && image_find_broker(img, row->node) == nullptr)
             rows[c->count++] = (struct cause_row){
                 .kind = SLICE("voter"),
                 .node = facts->node,

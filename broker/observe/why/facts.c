@@ -32,7 +32,7 @@ static void replica_add(struct reading *reading, const struct image_topic *topic
                         bool with_age, int64_t committed)
 {
     struct replica *r = replicas_find(reading->parts->replicas, topic->id, index);
-    if (r == NULL)
+    if (r == nullptr)
         return;
     struct replica_view view = replica_view(r);
     struct node_facts_replica out = {.topic_id = topic->id,
@@ -66,7 +66,7 @@ static void replica_add(struct reading *reading, const struct image_topic *topic
 static void topic_read(struct reading *reading, const struct facts_question *q)
 {
     const struct image_topic *topic = image_find_topic(q->img, q->in->subject);
-    for (int32_t i = 0; topic != NULL && i < topic->partitions_count; i++)
+    for (int32_t i = 0; topic != nullptr && i < topic->partitions_count; i++)
         if (q->in->partition < 0 || q->in->partition == i)
             replica_add(reading, topic, i, true, -1);
 }
@@ -97,7 +97,7 @@ static void group_read(struct reading *reading, const struct facts_question *q, 
         const struct image_topic *topic = image_find_topic(q->img, offsets[first].topic);
         while (end < count && slice_equal(offsets[end].topic, offsets[first].topic))
             end++;
-        for (int32_t i = 0, at = first; topic != NULL && i < topic->partitions_count; i++) {
+        for (int32_t i = 0, at = first; topic != nullptr && i < topic->partitions_count; i++) {
             bool named = at < end && offsets[at].partition == i;
             replica_add(reading, topic, i, false, named ? offsets[at++].offset : -1);
         }
@@ -127,7 +127,7 @@ void facts_read(const struct services *parts, struct events_table *table,
     struct node_facts_request in = *q->in;
     struct events_rows rows = {0};
     out->newest_id = -1;
-    if (table == NULL)
+    if (table == nullptr)
         return;
     in.limit = MIN(in.limit, FACTS_LIMIT_MAX);
     in.subject = events_text(in.subject, arena);
@@ -136,6 +136,6 @@ void facts_read(const struct services *parts, struct events_table *table,
     FOR_EACH (row, rows.list.items, rows.list.count)
         out->events[out->events_count++] = *row;
     vec_deinit(&rows.list);
-    if (in.explains && q->img != NULL)
+    if (in.explains && q->img != nullptr)
         state_read(parts, q, arena, out);
 }

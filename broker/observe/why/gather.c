@@ -64,9 +64,9 @@ static void finish(void *arg, struct events_table *table)
         row->text = events_row_sentence(arena, row);
         g->events[g->events_count++] = *row;
     }
-    if (table != NULL) /* NULL: the node is stopping, and has closed the connection */
+    if (table != nullptr) /* NULL: the node is stopping, and has closed the connection */
         g->fill(g);
-    request_resume(g->req, reply, NULL);
+    request_resume(g->req, reply, nullptr);
 }
 
 static void answer_fill(void *arg, struct events_table *table)
@@ -74,7 +74,7 @@ static void answer_fill(void *arg, struct events_table *table)
     struct request *req = arg;
     struct facts_question q = {.in = req->in, .img = req->image};
     facts_read(req->state, table, &q, &req->arena, req->out);
-    request_resume(req, reply, NULL);
+    request_resume(req, reply, nullptr);
 }
 
 void gather_answer(const struct services *parts, struct request *req)
@@ -141,12 +141,12 @@ static void ask(void *arg)
     /* A node without listeners for clients is reached by its CONTROLLER listener. */
     struct image_broker only_votes = {.node_id = call->source->node, .level = LEVEL_FACTS};
     const struct image_broker *b = image_find_broker(g->req->image, call->source->node);
-    b = b != NULL ? b : &only_votes;
+    b = b != nullptr ? b : &only_votes;
     struct client *client = !b->fenced && b->level >= LEVEL_FACTS
                                 ? peers_client(g->parts->side_peers, g->req->thread, b)
-                                : NULL;
+                                : nullptr;
     struct node_facts_request in = merge_question(&g->merge, call->source, g->question);
-    if (client != NULL)
+    if (client != nullptr)
         client_send(client, API_NODE_FACTS, 0, &in, TIMEOUT_MS, answered, call);
     else
         one_done(g);
@@ -190,7 +190,7 @@ enum error_code gather_begin(const struct gathering *wanted, struct slice cursor
     struct slice name = wanted->question.subject;
     enum acl_resource resource = visibility_resource(wanted->question.resource, &name);
     enum error_code err = access_check(req, resource, name, ACL_DESCRIBE);
-    if (err != ERR_NONE || req->image == NULL)
+    if (err != ERR_NONE || req->image == nullptr)
         return err != ERR_NONE ? err : ERR_BROKER_NOT_AVAILABLE;
     struct gathering *g = arena_need(&req->arena, sizeof(*g));
     *g = *wanted;

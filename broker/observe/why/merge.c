@@ -61,9 +61,9 @@ int32_t merge_events(struct merge *m, int32_t limit, struct arena *arena, struct
     count = MIN(count, limit);
     *out = node_facts_events_row_array(arena, count);
     FOR_EACH (row, *out, count) {
-        struct merge_source *next = NULL;
+        struct merge_source *next = nullptr;
         FOR_EACH (s, m->sources, m->count)
-            if (s->taken < s->facts.events_count && (next == NULL || comes_first(m, s, next)))
+            if (s->taken < s->facts.events_count && (next == nullptr || comes_first(m, s, next)))
                 next = s;
         *row = next->facts.events[next->taken++];
     }

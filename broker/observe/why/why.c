@@ -102,9 +102,9 @@ const char *why_duration(struct why *w, int64_t ms)
 
 static bool fits(const struct why *w, const struct events_row *row, struct why_filter f)
 {
-    bool named = f.kinds == NULL || names_have(slice_from_text(f.kinds), row->kind);
-    return named && (f.old_value == NULL || slice_equals_text(row->old_value, f.old_value)) &&
-           (f.new_value == NULL || slice_equals_text(row->new_value, f.new_value)) &&
+    bool named = f.kinds == nullptr || names_have(slice_from_text(f.kinds), row->kind);
+    return named && (f.old_value == nullptr || slice_equals_text(row->old_value, f.old_value)) &&
+           (f.new_value == nullptr || slice_equals_text(row->new_value, f.new_value)) &&
            (!f.recent || row->time_ms >= w->now_ms - WHY_RECENT_MS);
 }
 

@@ -57,11 +57,11 @@ static void up_tell(struct why *w, const struct image_broker *b, const struct co
 static void away_tell(struct why *w, const struct image_broker *b, int32_t id,
                       const struct counts *s)
 {
-    const char *state = b == NULL          ? "is not registered"
+    const char *state = b == nullptr       ? "is not registered"
                         : !b->fenced       ? (b->shutting_down ? "is stopping" : "does not answer")
                         : b->shutting_down ? "is down after a controlled shutdown"
                                            : "is down";
-    why_say(w, b != NULL || s->replicas > 0 ? WHY_PROBLEM : WHY_FACT, "Broker %d %s. It has %s.",
+    why_say(w, b != nullptr || s->replicas > 0 ? WHY_PROBLEM : WHY_FACT, "Broker %d %s. It has %s.",
             id, state, why_counted(w, s->replicas, "replica"));
     why_cite(w, (struct why_filter){.kinds = "broker,fenced"}, 2);
 }
@@ -78,13 +78,14 @@ enum error_code why_broker(struct why *w, int32_t id)
 {
     const struct image_broker *b = image_find_broker(w->img, id);
     struct counts s = counts_of(w->img, id);
-    if (b == NULL && s.replicas == 0 && w->votes)
+    if (b == nullptr && s.replicas == 0 && w->votes)
         why_say(w, WHY_FACT, "Node %d is a voter of the quorum, but not a broker.", id);
     else if (node_only_votes(w->img, id) && s.replicas == 0)
         why_say(w, WHY_FACT, "Node %d is not a broker, and has no vote.", id);
-    else if (b == NULL && s.replicas == 0 && w->events_count == 0)
+    else if (b == nullptr && s.replicas == 0 && w->events_count == 0)
         return ERR_BROKER_ID_NOT_REGISTERED;
-    else if (b == NULL || b->fenced || b->shutting_down || verdict_doubt(w->verdict, id) != NULL)
+    else if (b == nullptr || b->fenced || b->shutting_down ||
+             verdict_doubt(w->verdict, id) != nullptr)
         away_tell(w, b, id, &s);
     else
         up_tell(w, b, &s);
@@ -96,7 +97,7 @@ enum error_code why_broker(struct why *w, int32_t id)
         why_say(w, WHY_PROBLEM, "There is no leader for %d of its partitions.", s.offline);
     if (s.failed > 0)
         why_say(w, WHY_PROBLEM, "%s on it failed.", why_counted(w, s.failed, "replica"));
-    if (b != NULL && drain_is_wanted(w->img, id))
+    if (b != nullptr && drain_is_wanted(w->img, id))
         why_say(w, WHY_FACT, "It is being drained: see millrace why drain %d.", id);
     why_history(w, "These were the last events of its disks.", (struct why_filter){.kinds = "disk"},
                 3);
@@ -142,7 +143,8 @@ static void moves_tell(struct why *w, int32_t id, int32_t left)
 
 enum error_code why_drain(struct why *w, int32_t id)
 {
-    bool registered = image_find_broker(w->img, id) != NULL, wanted = drain_is_wanted(w->img, id);
+    bool registered = image_find_broker(w->img, id) != nullptr,
+         wanted = drain_is_wanted(w->img, id);
     int32_t left = drain_left(w->img, id);
     char reason[200];
     if (!registered && !wanted && left == 0 && !node_only_votes(w->img, id))

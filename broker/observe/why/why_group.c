@@ -27,11 +27,11 @@ static void rebalances_tell(struct why *w)
     };
     int count = why_count(w, lately("rebalanced"));
     /* A group also rebalances often while it starts, but then its members stay. */
-    int unrest = why_count(w, lately(NULL)) - count - why_count(w, lately("joined"));
+    int unrest = why_count(w, lately(nullptr)) - count - why_count(w, lately("joined"));
     if (count > 0) {
         why_say(w, MIN(count, unrest) >= REBALANCES_MANY ? WHY_PROBLEM : WHY_FACT,
                 "It rebalanced %s%s in the last %s.",
-                why_count(w, lately(NULL)) >= WHY_EVENTS ? "at least " : "",
+                why_count(w, lately(nullptr)) >= WHY_EVENTS ? "at least " : "",
                 why_counted(w, count, "time"), why_duration(w, WHY_RECENT_MS));
         why_cite(w, lately("rebalanced"), 1);
     }
@@ -66,13 +66,13 @@ static void partition_add(struct why *w, const struct committed_offset *o, struc
 {
     const struct image_topic *topic = image_find_topic(w->img, o->topic);
     const struct image_partition *p = image_find_partition(topic, o->partition);
-    if (p == NULL || o->offset < 0)
+    if (p == nullptr || o->offset < 0)
         return;
     const struct node_facts_replica *r = why_replica(w, topic, o->partition, p->leader);
     if (p->leader < 0 && lag->told++ < WHY_SHOWN)
         why_say(w, WHY_PROBLEM, "It cannot read " SLICE_FMT "-%d, which has no leader.",
                 SLICE_ARG(o->topic), o->partition);
-    if (r == NULL)
+    if (r == nullptr)
         return;
     if (o->offset < r->start_offset && lag->told++ < WHY_SHOWN)
         why_say(w, WHY_PROBLEM,
@@ -108,7 +108,7 @@ static void lag_tell(struct why *w, const struct committed_offset *offsets, int 
     struct lag lag = {0};
     FOR_EACH (o, offsets, count)
         partition_add(w, o, &lag);
-    if (lag.worst == NULL) {
+    if (lag.worst == nullptr) {
         if (lag.known > lag.outside)
             why_say(w, WHY_FACT, "It has read %s to the end.",
                     why_counted(w, lag.known - lag.outside, "partition"));
@@ -140,13 +140,13 @@ static void unread_tell(struct why *w, const struct committed_offset *offsets, i
         const struct image_topic *topic = image_find_topic(w->img, offsets[first].topic);
         while (end < count && slice_equal(offsets[end].topic, offsets[first].topic))
             end++;
-        for (int32_t i = 0, at = first; topic != NULL && i < topic->partitions_count; i++) {
+        for (int32_t i = 0, at = first; topic != nullptr && i < topic->partitions_count; i++) {
             bool named = at < end && offsets[at].partition == i;
             if (named && offsets[at++].offset >= 0)
                 continue;
             const struct node_facts_replica *r =
                 why_replica(w, topic, i, topic->partitions[i].leader);
-            records += r != NULL ? MAX(r->watermark - r->start_offset, 0) : 0;
+            records += r != nullptr ? MAX(r->watermark - r->start_offset, 0) : 0;
             partitions++;
         }
     }
@@ -222,7 +222,7 @@ enum error_code why_group(struct why *w, struct slice name, struct why_offsets c
         why_say(w, WHY_PROBLEM,
                 "No task runs, because topics of its topology are missing or have the wrong number "
                 "of partitions. The application's log names them.");
-    if (w->coordinator != NULL)
+    if (w->coordinator != nullptr)
         awaited_tell(w, w->coordinator);
     FOR_EACH_HOOK (i, explain_group)
         SUBSYSTEMS[i]->explain_group(w, name, w->found[i]);

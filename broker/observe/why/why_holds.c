@@ -10,7 +10,7 @@ static void disk_tell(struct why *w, const struct node_facts_replica *r, int tol
         [HOLDER_READ_BACK] = "it has not read them back from the store yet",
         [HOLDER_LOST] = "their object is missing or damaged, and is not uploaded again yet",
         [HOLDER_REPLICA] = "a replica that is not in sync needs them"};
-    if (r == NULL || (uint8_t)r->holder >= HOLDERS || CAUSES[r->holder] == NULL ||
+    if (r == nullptr || (uint8_t)r->holder >= HOLDERS || CAUSES[r->holder] == nullptr ||
         told[r->holder]++ >= WHY_SHOWN)
         return;
     why_say(w, r->holder == HOLDER_LOST ? WHY_PROBLEM : WHY_FACT,

@@ -24,7 +24,7 @@ static int64_t lag_of(const struct why *w, const struct image_topic *topic, int3
     const struct node_facts_replica *follower = why_replica(w, topic, index, node);
     const struct node_facts_replica *leader =
         why_replica(w, topic, index, topic->partitions[index].leader);
-    if (leader == NULL || follower == NULL)
+    if (leader == nullptr || follower == nullptr)
         return -1;
     return MAX(leader->end_offset - MAX(follower->end_offset, leader->start_offset), 0);
 }
@@ -35,12 +35,12 @@ static void replica_tell(struct why *w, const struct image_topic *topic, int32_t
     const struct image_partition *p = &topic->partitions[index];
     const struct image_broker *b = image_find_broker(w->img, id);
     int64_t lag = lag_of(w, topic, index, id);
-    if (b == NULL)
+    if (b == nullptr)
         why_more(w, " Broker %d is unregistered: millrace cluster drain moves its replicas.", id);
     else if (b->fenced || b->shutting_down)
         why_more(w, " Broker %d is %s, and catches up once it runs again.", id,
                  b->fenced ? "down" : "stopping");
-    else if (verdict_doubt(w->verdict, id) != NULL)
+    else if (verdict_doubt(w->verdict, id) != nullptr)
         why_more(w, " Broker %d does not answer.", id);
     else if (ids_contain(p->offline, p->offline_count, id))
         why_more(w, " The replica on broker %d has failed: see millrace why broker %d.", id, id);
@@ -96,7 +96,8 @@ bool why_transaction(struct why *w, const struct image_topic *topic, int32_t ind
 {
     const struct node_facts_replica *r =
         why_replica(w, topic, index, topic->partitions[index].leader);
-    if (r == NULL || r->txn_offset < 0 || r->txn_ms < 0 || r->txn_ms > w->now_ms - TRANSACTION_MS)
+    if (r == nullptr || r->txn_offset < 0 || r->txn_ms < 0 ||
+        r->txn_ms > w->now_ms - TRANSACTION_MS)
         return false;
     why_say(w, WHY_PROBLEM,
             "Consumers with read_committed cannot read " SLICE_FMT "-%d beyond offset %lld.",
@@ -164,7 +165,7 @@ static void behind_tell(struct why *w, const struct why_span *s)
                 ids_contain(p->adding, p->adding_count, *id))
                 continue;
             struct behind *b = map_find(&brokers, MAP_KEY(*id));
-            if (b == NULL) {
+            if (b == nullptr) {
                 b = arena_need(w->arena, sizeof(*b));
                 *b = (struct behind){.id = *id, .worst = i};
                 map_put(&brokers, MAP_KEY(*id), b);
@@ -203,8 +204,8 @@ static void retention_tell(struct why *w, const struct why_span *s)
     for (int32_t i = s->first; i < s->end; i++) {
         const struct node_facts_replica *r =
             why_replica(w, s->topic, i, s->topic->partitions[i].leader);
-        size += r != NULL ? r->size_bytes : 0;
-        if (r != NULL && r->oldest_ms >= 0)
+        size += r != nullptr ? r->size_bytes : 0;
+        if (r != nullptr && r->oldest_ms >= 0)
             oldest_ms = MIN(oldest_ms, r->oldest_ms);
     }
     bool old = ms >= 0 && w->now_ms - oldest_ms > ms, large = bytes >= 0 && size > bytes;
@@ -269,12 +270,12 @@ static void state_tell(struct why *w, const struct why_span *s)
     }
     for (int32_t i = s->first, told = 0; i < s->end && told < WHY_SHOWN; i++)
         told += why_transaction(w, s->topic, i);
-    if (w->settings != NULL)
+    if (w->settings != nullptr)
         minimum_tell(w, s);
     bool told = false;
     FOR_EACH_HOOK (i, explain_storage)
         told = SUBSYSTEMS[i]->explain_storage(w, s) || told;
-    if (!told && w->settings != NULL)
+    if (!told && w->settings != nullptr)
         retention_tell(w, s);
     why_holds(w, s);
 }
@@ -298,9 +299,9 @@ static void deleted_tell(struct why *w, struct slice name)
 enum error_code why_topic(struct why *w, struct slice name, int32_t partition)
 {
     const struct image_topic *topic = image_find_topic(w->img, name);
-    if (topic != NULL ? partition >= topic->partitions_count : w->events_count == 0)
+    if (topic != nullptr ? partition >= topic->partitions_count : w->events_count == 0)
         return ERR_UNKNOWN_TOPIC_OR_PARTITION;
-    if (topic == NULL) {
+    if (topic == nullptr) {
         why_say(w, WHY_PROBLEM, "The topic does not exist any more.");
         why_cite(w, (struct why_filter){.kinds = "topic"}, 2);
         deleted_tell(w, name);

@@ -30,7 +30,7 @@ void group_classic_deinit(struct group_classic *g)
 {
     GROUP_MEMBERS(m, g)
     {
-        m->join_token = m->sync_token = NULL;
+        m->join_token = m->sync_token = nullptr;
         group_member_remove(g, m);
     }
     group_pending_expire(g, GROUP_NEVER);
@@ -62,7 +62,7 @@ struct group_reply *group_reply_add(struct group_effects *fx, enum group_reply_k
                                 .leader = SLICE(""),
                                 .member_id = SLICE(""),
                                 .assignment = SLICE("")};
-    *token = NULL;
+    *token = nullptr;
     vec_push(&fx->replies, reply);
     return &fx->replies.items[fx->replies.count - 1];
 }
@@ -77,12 +77,12 @@ void group_refuse_join(struct group_effects *fx, void *token, enum error_code er
 void group_tokens_fail(struct group_classic *g, struct group_member *m, enum error_code err,
                        struct group_effects *fx)
 {
-    if (m->join_token != NULL) {
+    if (m->join_token != nullptr) {
         struct group_reply *reply = group_reply_add(fx, GROUP_REPLY_JOIN, &m->join_token, err);
         g->joined_count--;
         reply->member_id = arena_copy(&fx->arena, m->id);
     }
-    if (m->sync_token != NULL)
+    if (m->sync_token != nullptr)
         group_reply_add(fx, GROUP_REPLY_SYNC, &m->sync_token, err);
     m->rejoin_number = 0;
 }
@@ -156,11 +156,11 @@ static void become_empty(struct group_classic *g, struct group_effects *fx)
 static bool leader_elect(struct group_classic *g)
 {
     struct group_member *leader = group_member_find(g, g->leader);
-    if (leader != NULL && leader->join_token != NULL)
+    if (leader != nullptr && leader->join_token != nullptr)
         return true;
     GROUP_MEMBERS(m, g)
     {
-        if (m->join_token != NULL) {
+        if (m->join_token != nullptr) {
             group_slice_set(&g->leader, m->id);
             return true;
         }
@@ -181,7 +181,7 @@ static void generation_begin(struct group_classic *g, int64_t now_ms, struct gro
         m->deadline_ms = now_ms + m->session_timeout_ms;
         m->is_new = m->synced = false;
         group_slice_set(&m->assignment, SLICE(""));
-        if (m->join_token != NULL)
+        if (m->join_token != nullptr)
             group_reply_joined(g, m, g->leader, fx);
     }
 }
@@ -191,7 +191,7 @@ static void join_complete(struct group_classic *g, int64_t now_ms, struct group_
 {
     GROUP_MEMBERS(m, g)
     {
-        if (m->join_token == NULL && slice_is_null(m->instance_id)) {
+        if (m->join_token == nullptr && slice_is_null(m->instance_id)) {
             group_note(fx, NOTE_NOT_JOINED, m, m->rebalance_timeout_ms);
             group_member_remove(g, m);
         }
@@ -218,7 +218,7 @@ void group_sync_reset(struct group_classic *g, enum error_code err, struct group
     GROUP_MEMBERS(m, g)
     {
         group_slice_set(&m->assignment, SLICE(""));
-        if (m->sync_token != NULL)
+        if (m->sync_token != nullptr)
             group_reply_add(fx, GROUP_REPLY_SYNC, &m->sync_token, err);
     }
 }
@@ -263,11 +263,11 @@ void group_rebalance(struct group_classic *g, int64_t now_ms, struct group_effec
 enum error_code group_member_check(const struct group_classic *g, struct slice id,
                                    struct slice instance_id, struct group_member **member)
 {
-    *member = NULL;
+    *member = nullptr;
     struct group_member *m = slice_is_null(instance_id)
                                  ? group_member_find(g, id)
                                  : group_member_find_instance(g, instance_id);
-    if (m == NULL)
+    if (m == nullptr)
         return ERR_UNKNOWN_MEMBER_ID;
     if (!slice_equal(m->id, id))
         return ERR_FENCED_INSTANCE_ID;
@@ -308,7 +308,7 @@ void group_classic_persisted(struct group_classic *g, uint64_t number, enum erro
     g->writes_ended = MAX(g->writes_ended, number);
     GROUP_MEMBERS(m, g)
     {
-        if (m->rejoin_number == number && m->join_token != NULL)
+        if (m->rejoin_number == number && m->join_token != nullptr)
             rejoin_answer(g, m, err, fx);
     }
     if (g->assignment_number != number || g->state != GROUP_COMPLETING_REBALANCE)
@@ -322,7 +322,7 @@ void group_classic_persisted(struct group_classic *g, uint64_t number, enum erro
     g->state = GROUP_STABLE;
     GROUP_MEMBERS(m, g)
     {
-        if (m->sync_token == NULL)
+        if (m->sync_token == nullptr)
             continue;
         group_member_alive(m, now_ms);
         group_reply_synced(g, m, fx);
@@ -338,7 +338,7 @@ static void expire_members(struct group_classic *g, int64_t now_ms, struct group
         g->sync_deadline_ms = GROUP_NEVER;
     GROUP_MEMBERS(m, g)
     {
-        bool waits = !m->is_new && (m->join_token != NULL || m->sync_token != NULL);
+        bool waits = !m->is_new && (m->join_token != nullptr || m->sync_token != nullptr);
         if (sync_over && !m->synced) {
             group_note(fx, NOTE_NOT_SYNCED, m, m->rebalance_timeout_ms);
             group_member_drop(g, m, ERR_UNKNOWN_MEMBER_ID, fx);

@@ -10,7 +10,7 @@ static void join_park(struct group_classic *g, struct group_member *m, void *tok
                       struct group_effects *fx)
 {
     /* The client has given up its older request. */
-    if (m->join_token != NULL)
+    if (m->join_token != nullptr)
         group_tokens_fail(g, m, ERR_REBALANCE_IN_PROGRESS, fx);
     m->join_token = token;
     g->joined_count++;
@@ -93,8 +93,9 @@ static void join_unknown(struct group_classic *g, const struct group_join *in, i
     bool is_static = !slice_is_null(in->instance_id);
     struct slice id =
         group_new_id(is_static ? in->instance_id : in->client_id, &in->unique, &fx->arena);
-    struct group_member *same = is_static ? group_member_find_instance(g, in->instance_id) : NULL;
-    if (same != NULL) {
+    struct group_member *same =
+        is_static ? group_member_find_instance(g, in->instance_id) : nullptr;
+    if (same != nullptr) {
         join_replace(g, same, id, in, now_ms, fx);
     } else if (is_static || !in->needs_known_id) {
         join_add(g, id, in, now_ms, fx);
@@ -142,8 +143,8 @@ static bool has_room(const struct group_classic *g, const struct group_member *m
     if (g->state == GROUP_EMPTY)
         return true;
     if (g->state == GROUP_PREPARING_REBALANCE)
-        return (m != NULL && m->join_token != NULL) || g->joined_count < size_max;
-    return m != NULL || g->members_count < size_max;
+        return (m != nullptr && m->join_token != nullptr) || g->joined_count < size_max;
+    return m != nullptr || g->members_count < size_max;
 }
 
 void group_classic_join(struct group_classic *g, const struct group_join *in, int64_t now_ms,
@@ -163,7 +164,7 @@ void group_classic_join(struct group_classic *g, const struct group_join *in, in
     if (err != ERR_NONE) {
         group_refuse_join(fx, in->token, err,
                           err == ERR_GROUP_MAX_SIZE_REACHED ? SLICE("") : in->member_id);
-        if (err == ERR_GROUP_MAX_SIZE_REACHED && m != NULL) {
+        if (err == ERR_GROUP_MAX_SIZE_REACHED && m != nullptr) {
             group_member_drop(g, m, err, fx);
             group_classic_left(g, now_ms, fx);
         }

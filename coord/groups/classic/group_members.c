@@ -39,7 +39,7 @@ static void protocols_free(struct group_member *m)
         group_slice_free(&p->metadata);
     }
     free(m->protocols);
-    m->protocols = NULL;
+    m->protocols = nullptr;
     m->protocols_count = 0;
 }
 
@@ -72,10 +72,10 @@ static void supports_count(struct group_classic *g, const struct group_member *m
 {
     struct map counted = {0}; /* a member may name a protocol twice */
     FOR_EACH (p, m->protocols, m->protocols_count) {
-        if (map_put(&counted, p->name, p) != NULL)
+        if (map_put(&counted, p->name, p) != nullptr)
             continue;
         struct group_support *support = map_find(&g->supports, p->name);
-        if (support == NULL) {
+        if (support == nullptr) {
             support = mem_zalloc(sizeof(*support));
             map_put(&g->supports, p->name, support);
         }
@@ -113,7 +113,7 @@ void group_member_rename(struct group_classic *g, struct group_member *m, struct
 
 void group_member_remove(struct group_classic *g, struct group_member *m)
 {
-    CHECK(m->join_token == NULL && m->sync_token == NULL);
+    CHECK(m->join_token == nullptr && m->sync_token == nullptr);
     list_remove(&m->link);
     g->members_count--;
     map_remove(&g->by_id, m->id);
@@ -164,7 +164,7 @@ void group_pending_add(struct group_classic *g, struct slice id, int64_t deadlin
 bool group_pending_remove(struct group_classic *g, struct slice id)
 {
     int64_t *deadline_ms = map_remove(&g->pending, id);
-    bool found = deadline_ms != NULL;
+    bool found = deadline_ms != nullptr;
     free(deadline_ms);
     return found;
 }
@@ -185,7 +185,7 @@ void group_pending_expire(struct group_classic *g, int64_t now_ms)
 static bool all_support(const struct group_classic *g, struct slice name)
 {
     const struct group_support *support = map_find(&g->supports, name);
-    return support != NULL && support->members == g->members_count;
+    return support != nullptr && support->members == g->members_count;
 }
 
 bool group_protocols_fit(const struct group_classic *g, const struct group_join *in)
@@ -220,7 +220,7 @@ struct slice group_protocol_select(struct group_classic *g)
     GROUP_MEMBERS(m, g)
     {
         struct group_support *support = map_find(&g->supports, vote(g, m));
-        if (support != NULL)
+        if (support != nullptr)
             support->votes++;
     }
     /* In a tie, the vote of the member that joined first decides. */
@@ -230,7 +230,7 @@ struct slice group_protocol_select(struct group_classic *g)
     {
         struct slice name = vote(g, m);
         const struct group_support *support = map_find(&g->supports, name);
-        if (support != NULL && support->votes > best_votes) {
+        if (support != nullptr && support->votes > best_votes) {
             best = name;
             best_votes = support->votes;
         }

@@ -9,7 +9,7 @@
 static int member_subscribes(struct slice metadata, struct slice topic)
 {
     struct wire_reader r;
-    wire_reader_init(&r, metadata, NULL);
+    wire_reader_init(&r, metadata, nullptr);
     (void)wire_get_i16(&r);
     int32_t count = wire_get_i32(&r);
     int found = 0;
@@ -37,11 +37,11 @@ bool group_offset_expired(const struct group_classic *g, int64_t since_ms,
                           int64_t retention_ms)
 {
     int64_t from_ms = offset->commit_time_ms;
-    if (g != NULL && g->state == GROUP_EMPTY)
+    if (g != nullptr && g->state == GROUP_EMPTY)
         from_ms = MAX(from_ms, since_ms);
-    else if (g != NULL && g->state != GROUP_STABLE)
+    else if (g != nullptr && g->state != GROUP_STABLE)
         return false;
-    else if (g != NULL && g->state == GROUP_STABLE &&
+    else if (g != nullptr && g->state == GROUP_STABLE &&
              (!slice_equals_text(g->protocol_type, "consumer") ||
               group_classic_subscribes(g, offset->topic)))
         return false;

@@ -32,7 +32,7 @@ static void assignments_take(struct group_classic *g, const struct group_sync *i
     group_slice_set(&m->assignment, SLICE(""));
     FOR_EACH (a, in->assignments, in->assignments_count) {
         struct group_member *m = group_member_find(g, a->member_id);
-        if (m != NULL && !slice_is_null(a->assignment))
+        if (m != nullptr && !slice_is_null(a->assignment))
             group_slice_set(&m->assignment, a->assignment);
     }
     g->assignment_number = group_persist(g, fx);
@@ -48,7 +48,7 @@ void group_classic_sync(struct group_classic *g, const struct group_sync *in, in
         group_reply_add(fx, GROUP_REPLY_SYNC, &token, err);
         return;
     }
-    if (m->sync_token != NULL)
+    if (m->sync_token != nullptr)
         group_reply_add(fx, GROUP_REPLY_SYNC, &m->sync_token, ERR_REBALANCE_IN_PROGRESS);
     m->sync_token = token;
     m->synced = true;
@@ -83,7 +83,7 @@ enum error_code group_classic_leave(struct group_classic *g, struct slice member
     /* An administrator removes a static member by its instance id alone (KIP-345). */
     if (!slice_is_null(instance_id) && member_id.size == 0) {
         m = group_member_find_instance(g, instance_id);
-        err = m == NULL ? ERR_UNKNOWN_MEMBER_ID : ERR_NONE;
+        err = m == nullptr ? ERR_UNKNOWN_MEMBER_ID : ERR_NONE;
     } else {
         err = group_member_check(g, member_id, instance_id, &m);
     }

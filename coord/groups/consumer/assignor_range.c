@@ -6,7 +6,7 @@ assignor *assignor_find(struct slice name)
 {
     if (slice_equals_text(name, "uniform"))
         return assign_uniform;
-    return slice_equals_text(name, "range") ? assign_range : NULL;
+    return slice_equals_text(name, "range") ? assign_range : nullptr;
 }
 
 static int compare_members(const void *a, const void *b)

@@ -59,7 +59,7 @@ static bool rack_fits(const struct uniform *u, const struct assignor_member *m, 
     const struct image_partition *part = &u->g->topics[p.topic]->partitions[p.index];
     FOR_EACH (id, part->replicas, part->replicas_count) {
         const struct image_broker *b = image_find_broker(u->g->img, *id);
-        if (b != NULL && !slice_is_null(b->rack) && slice_equal(b->rack, m->rack))
+        if (b != nullptr && !slice_is_null(b->rack) && slice_equal(b->rack, m->rack))
             return true;
     }
     return false;
@@ -128,8 +128,8 @@ static void keep(struct uniform *u)
         taken[t] = arena_need(&u->arena, (size_t)g->topics[t]->partitions_count + 1);
     for (int32_t i = 0; i < g->members_count; i++) {
         struct assignor_member *m = &g->members[i];
-        int32_t room = u->quota != NULL ? u->quota[i] : INT32_MAX;
-        if (u->racks && u->quota != NULL)
+        int32_t room = u->quota != nullptr ? u->quota[i] : INT32_MAX;
+        if (u->racks && u->quota != nullptr)
             room = keep_some(u, m, true, room, taken);
         keep_some(u, m, false, room, taken);
     }
@@ -148,15 +148,15 @@ static void give(struct uniform *u, struct assignor_member *m, struct piece p)
 
 static bool has_room(const struct uniform *u, const struct assignor_member *m)
 {
-    return u->quota == NULL || (int32_t)m->out.count < u->quota[m - u->g->members];
+    return u->quota == nullptr || (int32_t)m->out.count < u->quota[m - u->g->members];
 }
 
 /* NULL when no member subscribes to the topic, or when none in a matching rack has room. */
 static struct assignor_member *taker_find(const struct uniform *u, struct piece p, bool fitting)
 {
-    struct assignor_member *best = NULL;
+    struct assignor_member *best = nullptr;
     FOR_EACH (m, u->g->members, u->g->members_count) {
-        if ((best == NULL || m->out.count < best->out.count) && wants(m, p.topic) &&
+        if ((best == nullptr || m->out.count < best->out.count) && wants(m, p.topic) &&
             has_room(u, m) && (!fitting || rack_fits(u, m, p)))
             best = m;
     }
@@ -168,9 +168,9 @@ static struct assignor_member *taker_find(const struct uniform *u, struct piece 
 static bool fill_one(struct uniform *u, struct piece p, bool fitting)
 {
     struct assignor_member *m = taker_find(u, p, fitting);
-    if (m == NULL)
+    if (m == nullptr)
         return false;
-    if (fitting && u->quota == NULL && m->out.count > taker_find(u, p, false)->out.count)
+    if (fitting && u->quota == nullptr && m->out.count > taker_find(u, p, false)->out.count)
         return false;
     give(u, m, p);
     return true;
@@ -194,7 +194,7 @@ static bool hand_over(struct uniform *u, struct assignor_member *m)
         int32_t t = topic_number(u->g, m->out.items[i].topic);
         struct piece p = {t, m->out.items[i].index};
         struct assignor_member *to = taker_find(u, p, false);
-        if (to == NULL || to->out.count + 1 >= m->out.count)
+        if (to == nullptr || to->out.count + 1 >= m->out.count)
             continue;
         vec_remove(&m->out, i);
         give(u, to, p);

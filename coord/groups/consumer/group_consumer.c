@@ -36,13 +36,13 @@ static const char *epoch_refuse(const struct consumer_member *m,
                                 const struct consumer_heartbeat *in)
 {
     if (in->epoch == 0 || in->epoch == m->epoch)
-        return NULL; /* 0: the member begins again, perhaps after it was fenced (KAFKA-19233) */
+        return nullptr; /* 0: the member begins again, perhaps after it was fenced (KAFKA-19233) */
     if (in->epoch > m->epoch)
         return "The consumer group member has a greater member epoch than the one known by the "
                "group coordinator. The member must abandon all its partitions and rejoin.";
     if (in->epoch == m->previous_epoch && in->has_owned &&
         partition_set_contains(&m->assigned, &in->owned))
-        return NULL;
+        return nullptr;
     return "The consumer group member has a smaller member epoch than the one known by the group "
            "coordinator. The member must abandon all its partitions and rejoin.";
 }
@@ -56,11 +56,11 @@ static struct refusal find_dynamic(struct group_consumer *g, const struct consum
                                    struct slice id, struct consumer_member **member)
 {
     struct consumer_member *m = group_consumer_find(g, id);
-    if (m == NULL && in->epoch != 0)
+    if (m == nullptr && in->epoch != 0)
         return (struct refusal){ERR_UNKNOWN_MEMBER_ID, "The member is not a member of the group."};
-    *member = m != NULL ? m : consumer_member_create(g, id);
+    *member = m != nullptr ? m : consumer_member_create(g, id);
     const char *text = epoch_refuse(*member, in);
-    return (struct refusal){text != NULL ? ERR_FENCED_MEMBER_EPOCH : ERR_NONE, text};
+    return (struct refusal){text != nullptr ? ERR_FENCED_MEMBER_EPOCH : ERR_NONE, text};
 }
 
 /* A static member can take the place of the old member with its instance id in two cases: the old
@@ -68,13 +68,13 @@ static struct refusal find_dynamic(struct group_consumer *g, const struct consum
 static struct refusal join_static(struct group_consumer *g, struct slice id,
                                   struct consumer_member *old, struct consumer_member **member)
 {
-    if (old != NULL && !old->is_classic && old->epoch != CONSUMER_EPOCH_LEAVE_STATIC)
+    if (old != nullptr && !old->is_classic && old->epoch != CONSUMER_EPOCH_LEAVE_STATIC)
         return (struct refusal){ERR_UNRELEASED_INSTANCE_ID,
                                 "The instance id is owned by another member."};
     struct consumer_member *named = group_consumer_find(g, id);
-    if (named != NULL && named != old)
+    if (named != nullptr && named != old)
         return (struct refusal){ERR_INVALID_REQUEST, "The member id is another member's."};
-    *member = old != NULL ? consumer_member_replace(g, old, id) : consumer_member_create(g, id);
+    *member = old != nullptr ? consumer_member_replace(g, old, id) : consumer_member_create(g, id);
     return (struct refusal){0};
 }
 
@@ -82,20 +82,21 @@ static struct refusal find_static(struct group_consumer *g, const struct consume
                                   struct slice id, struct consumer_member **member)
 {
     struct consumer_member *m = group_consumer_find(g, id); /* usually this is the member */
-    if (m == NULL || slice_is_null(m->instance_id) || !slice_equal(m->instance_id, in->instance_id))
+    if (m == nullptr || slice_is_null(m->instance_id) ||
+        !slice_equal(m->instance_id, in->instance_id))
         m = consumer_member_find_instance(g, in->instance_id);
     /* The member itself joins again if it was fenced, or has missed the answer to its joining. */
-    bool is_in = m != NULL && slice_equal(m->id, id) && m->epoch != CONSUMER_EPOCH_LEAVE_STATIC;
+    bool is_in = m != nullptr && slice_equal(m->id, id) && m->epoch != CONSUMER_EPOCH_LEAVE_STATIC;
     if (in->epoch == 0 && !is_in)
         return join_static(g, id, m, member);
-    if (m == NULL)
+    if (m == nullptr)
         return (struct refusal){ERR_UNKNOWN_MEMBER_ID, "The instance id is unknown."};
     if (!slice_equal(m->id, id))
         return (struct refusal){ERR_FENCED_INSTANCE_ID,
                                 "The static member was fenced by another member."};
     *member = m;
     const char *text = epoch_refuse(m, in);
-    return (struct refusal){text != NULL ? ERR_FENCED_MEMBER_EPOCH : ERR_NONE, text};
+    return (struct refusal){text != nullptr ? ERR_FENCED_MEMBER_EPOCH : ERR_NONE, text};
 }
 
 /* --- Leaving --- */
@@ -114,7 +115,7 @@ static void leave(struct group_consumer *g, const struct consumer_heartbeat *in,
     bool is_static = !slice_is_null(in->instance_id);
     struct consumer_member *m = is_static ? consumer_member_find_instance(g, in->instance_id)
                                           : group_consumer_find(g, in->member_id);
-    if (m == NULL) {
+    if (m == nullptr) {
         consumer_refuse(fx, in->token, ERR_UNKNOWN_MEMBER_ID,
                         "The member is not a member of the group.");
         return;
@@ -181,7 +182,7 @@ static void beat(struct group_consumer *g, const struct consumer_heartbeat *in,
     consumer_epoch_follow_member(g, m, wants_others, event, fx);
     consumer_assign(g, event);
     if (wants_others || !consumer_member_is_reconciled(g, m))
-        consumer_reconcile(g, m, in->has_owned ? &in->owned : NULL, event);
+        consumer_reconcile(g, m, in->has_owned ? &in->owned : nullptr, event);
     m->session_deadline_ms = event->now_ms + g->config.session_ms;
     bool tell = in->epoch == 0 || is_whole(in) || !partition_set_equal(&before, &m->assigned);
     consumer_answer_heartbeat(g, in->token, m, tell);
@@ -209,7 +210,7 @@ void group_consumer_heartbeat(struct group_consumer *g, const struct consumer_he
         consumer_refuse(fx, in->token, err, wrong);
         return;
     }
-    struct consumer_member *m = NULL;
+    struct consumer_member *m = nullptr;
     struct refusal no =
         slice_is_null(in->instance_id) ? find_dynamic(g, in, id, &m) : find_static(g, in, id, &m);
     if (no.err != ERR_NONE)
@@ -225,10 +226,10 @@ const struct given_up *group_consumer_lacks(const struct group_consumer *g, stru
                                             const struct image_topic *topic, int32_t partition)
 {
     const struct consumer_member *m = group_consumer_find(g, member_id);
-    if (m == NULL || m->is_classic || topic == NULL ||
-        consumer_member_holds(m, topic->id, partition) != NULL)
-        return NULL;
-    return consumer_member_wants(g, m, topic->name) ? &m->given_up : NULL;
+    if (m == nullptr || m->is_classic || topic == nullptr ||
+        consumer_member_holds(m, topic->id, partition) != nullptr)
+        return nullptr;
+    return consumer_member_wants(g, m, topic->name) ? &m->given_up : nullptr;
 }
 
 enum error_code group_consumer_check_commit(const struct group_consumer *g,
@@ -237,7 +238,7 @@ enum error_code group_consumer_check_commit(const struct group_consumer *g,
     if ((in->epoch < 0 && g->members_count == 0) || MUTANT(MUTANT_STALE_COMMIT_ACCEPTED))
         return ERR_NONE;
     const struct consumer_member *m = group_consumer_find(g, in->member_id);
-    if (m == NULL)
+    if (m == nullptr)
         return ERR_UNKNOWN_MEMBER_ID;
     if (!in->modern && !m->is_classic)
         return ERR_UNSUPPORTED_VERSION;
@@ -248,7 +249,7 @@ enum error_code group_consumer_check_commit(const struct group_consumer *g,
         return stale;
     FOR_EACH (p, in->partitions, in->partitions_count) {
         const struct set_partition *has = consumer_member_holds(m, p->topic, p->index);
-        if (has == NULL || has->epoch > in->epoch)
+        if (has == nullptr || has->epoch > in->epoch)
             return stale;
     }
     return in->partitions_count > 0 ? ERR_NONE : stale;
@@ -260,7 +261,7 @@ enum error_code group_consumer_check_fetch(const struct group_consumer *g, struc
     if (slice_is_null(member_id) && epoch < 0)
         return ERR_NONE;
     const struct consumer_member *m = group_consumer_find(g, member_id);
-    if (m == NULL)
+    if (m == nullptr)
         return ERR_UNKNOWN_MEMBER_ID;
     if (epoch == m->epoch)
         return ERR_NONE;

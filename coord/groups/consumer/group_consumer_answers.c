@@ -26,7 +26,7 @@ void consumer_answers_free(struct group_consumer *g)
 void consumer_refuse(struct group_effects *fx, void *token, enum error_code err, const char *text)
 {
     struct group_reply *reply = group_reply_add(fx, GROUP_REPLY_HEARTBEAT, &token, err);
-    reply->beat.message = text != NULL ? arena_text(&fx->arena, text) : SLICE_NULL;
+    reply->beat.message = text != nullptr ? arena_text(&fx->arena, text) : SLICE_NULL;
 }
 
 /* --- Sending --- */

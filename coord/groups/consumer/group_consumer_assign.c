@@ -102,7 +102,7 @@ static uint64_t hash_racks(uint64_t hash, const struct image *img, const struct 
     FOR_EACH (p, topic->partitions, topic->partitions_count) {
         FOR_EACH (id, p->replicas, p->replicas_count) {
             const struct image_broker *b = image_find_broker(img, *id);
-            struct slice rack = b != NULL && !slice_is_null(b->rack) ? b->rack : SLICE("");
+            struct slice rack = b != nullptr && !slice_is_null(b->rack) ? b->rack : SLICE("");
             hash = consumer_hash(hash, rack.data, rack.size);
             hash = consumer_hash(hash, ",", 1);
         }
@@ -243,7 +243,7 @@ void consumer_assign(struct group_consumer *g, const struct consumer_event *even
     CONSUMER_MEMBERS(m, g)
     member_prepare(&w, g, m, &group.members[group.members_count++]);
     assignor *assign = assignor_find(group_consumer_assignor(g));
-    CHECK(assign != NULL); /* names are checked when a member sends them */
+    CHECK(assign != nullptr); /* names are checked when a member sends them */
     assign(&group);
     int32_t i = 0;
     CONSUMER_MEMBERS(m, g)

@@ -145,7 +145,7 @@ static struct command_part member_part(struct group_consumer *g, struct slice id
     buffer_append_slice(w->out, id);
     struct command_part part = {written_take(w, arena), SLICE_NULL};
     struct consumer_member *m = group_consumer_find(g, id);
-    if (m == NULL)
+    if (m == nullptr)
         return part;
     put_member(w, m);
     part.value = written_take(w, arena);

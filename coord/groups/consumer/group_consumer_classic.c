@@ -19,7 +19,7 @@ static void protocols_free(struct consumer_classic *c)
         group_slice_free(&p->metadata);
     }
     free(c->protocols);
-    c->protocols = NULL;
+    c->protocols = nullptr;
     c->protocols_count = 0;
 }
 
@@ -77,11 +77,11 @@ static enum error_code join_static(struct group_consumer *g, const struct group_
 {
     struct consumer_member *m = consumer_member_find_instance(g, in->instance_id);
     if (in->member_id.size == 0) {
-        *member = m != NULL ? consumer_member_replace(g, m, id) : consumer_member_create(g, id);
+        *member = m != nullptr ? consumer_member_replace(g, m, id) : consumer_member_create(g, id);
         return ERR_NONE;
     }
     *member = m;
-    if (m == NULL)
+    if (m == nullptr)
         return ERR_UNKNOWN_MEMBER_ID;
     return slice_equal(m->id, id) ? ERR_NONE : ERR_FENCED_INSTANCE_ID;
 }
@@ -134,7 +134,7 @@ static enum error_code join_find(struct group_consumer *g, const struct group_jo
     if (!slice_is_null(in->instance_id))
         return join_static(g, in, id, member);
     *member = group_consumer_find(g, id);
-    if (*member == NULL)
+    if (*member == nullptr)
         *member = consumer_member_create(g, id);
     return ERR_NONE;
 }
@@ -148,7 +148,7 @@ void group_consumer_join(struct group_consumer *g, const struct group_join *in,
     if (id.size == 0)
         id = group_new_id(is_static ? in->instance_id : in->client_id, &in->unique, &fx->arena);
     struct embedded_subscription sub = {0};
-    struct consumer_member *m = NULL;
+    struct consumer_member *m = nullptr;
     enum error_code err = join_check(g, in, id);
     if (err == ERR_NONE &&
         embedded_subscription_decode(in->protocols[0].metadata, event->img, &fx->arena, &sub) < 0)
@@ -172,7 +172,7 @@ static enum error_code member_find(const struct group_consumer *g, struct slice 
                                     ? group_consumer_find(g, id)
                                     : consumer_member_find_instance(g, instance_id);
     *member = m;
-    if (m == NULL)
+    if (m == nullptr)
         return ERR_UNKNOWN_MEMBER_ID;
     return slice_equal(m->id, id) ? ERR_NONE : ERR_FENCED_INSTANCE_ID;
 }
@@ -214,7 +214,7 @@ static enum error_code sync_check(const struct group_consumer *g, const struct g
 static int16_t version_of(const struct consumer_member *m)
 {
     struct wire_reader r;
-    wire_reader_init(&r, m->classic.protocols[0].metadata, NULL);
+    wire_reader_init(&r, m->classic.protocols[0].metadata, nullptr);
     return wire_get_i16(&r);
 }
 

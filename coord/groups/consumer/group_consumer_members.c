@@ -36,8 +36,8 @@ void consumer_names_set(struct consumer_names *names, const struct slice *items,
 
 bool consumer_names_have(const struct consumer_names *names, struct slice name)
 {
-    return names->count > 0 &&
-           bsearch(&name, names->items, (size_t)names->count, sizeof(name), compare_names) != NULL;
+    return names->count > 0 && bsearch(&name, names->items, (size_t)names->count, sizeof(name),
+                                       compare_names) != nullptr;
 }
 
 static bool names_equal(const struct consumer_names *a, const struct consumer_names *b)
@@ -159,13 +159,14 @@ struct consumer_member *consumer_member_find_instance(const struct group_consume
         if (!slice_is_null(m->instance_id) && slice_equal(m->instance_id, instance_id))
             return m;
     }
-    return NULL;
+    return nullptr;
 }
 
 bool consumer_has_room(const struct group_consumer *g, struct slice id, struct slice instance_id)
 {
-    return g->members_count < g->config.size_max || group_consumer_find(g, id) != NULL ||
-           (!slice_is_null(instance_id) && consumer_member_find_instance(g, instance_id) != NULL);
+    return g->members_count < g->config.size_max || group_consumer_find(g, id) != nullptr ||
+           (!slice_is_null(instance_id) &&
+            consumer_member_find_instance(g, instance_id) != nullptr);
 }
 
 /* Notes for whom the member's expression is matched. Returns true when that changed. */
@@ -211,7 +212,7 @@ bool consumer_member_update(struct group_consumer *g, struct consumer_member *m,
     }
     consumer_names_free(&names);
     if ((joins || !slice_is_null(in->assignor)) && !slice_equal(m->assignor, in->assignor)) {
-        assignor *before = others ? NULL : assignor_find(group_consumer_assignor(g));
+        assignor *before = others ? nullptr : assignor_find(group_consumer_assignor(g));
         group_slice_set(&m->assignor, in->assignor);
         others = others || assignor_find(group_consumer_assignor(g)) != before;
         changed = true;

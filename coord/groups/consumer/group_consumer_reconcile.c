@@ -10,7 +10,7 @@ const struct set_partition *consumer_member_holds(const struct consumer_member *
                                                   struct uuid topic, int32_t partition)
 {
     const struct set_partition *has = partition_set_find(&m->assigned, topic, partition);
-    return has != NULL ? has : partition_set_find(&m->revoking, topic, partition);
+    return has != nullptr ? has : partition_set_find(&m->revoking, topic, partition);
 }
 
 bool consumer_member_is_reconciled(const struct group_consumer *g, const struct consumer_member *m)
@@ -25,7 +25,7 @@ static void filter_wanted(const struct group_consumer *g, const struct consumer_
     size_t count = 0;
     for (size_t i = 0, end; i < set->count; i = end) {
         const struct image_topic *topic = image_find_topic_by_id(img, set->items[i].topic);
-        bool wanted = topic != NULL && consumer_member_wants(g, m, topic->name);
+        bool wanted = topic != nullptr && consumer_member_wants(g, m, topic->name);
         end = partition_set_topic_end(set, i);
         for (size_t k = i; wanted && k < end; k++)
             set->items[count++] = set->items[k];
@@ -48,7 +48,7 @@ static void drop_unreleased(const struct group_consumer *g, const struct consume
 
 static bool still_owns(const struct partition_set *owned, const struct partition_set *revoking)
 {
-    return revoking->count > 0 && (owned == NULL || partition_set_intersects(owned, revoking));
+    return revoking->count > 0 && (owned == nullptr || partition_set_intersects(owned, revoking));
 }
 
 static void epoch_set(struct consumer_member *m, int32_t epoch)
@@ -133,7 +133,7 @@ static void note_given_up(struct consumer_member *m, const struct partition_set 
 {
     FOR_EACH (p, had->items, m->is_classic ? 0 : had->count) {
         const struct image_topic *topic = image_find_topic_by_id(img, p->topic);
-        if (topic != NULL && consumer_member_holds(m, p->topic, p->index) == NULL)
+        if (topic != nullptr && consumer_member_holds(m, p->topic, p->index) == nullptr)
             given_up_add(&m->given_up, topic->name, p->index);
     }
 }

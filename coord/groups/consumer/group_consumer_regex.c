@@ -47,7 +47,7 @@ static struct consumer_regex *entry_find(const struct group_consumer *g,
             (!by_host || slice_equal(re->host, m->client_host)))
             return re;
     }
-    return NULL;
+    return nullptr;
 }
 
 static void entry_free(struct consumer_regex *re)
@@ -71,20 +71,20 @@ const struct consumer_names *consumer_regex_topics(const struct group_consumer *
                                                    const struct consumer_member *m)
 {
     static const struct consumer_names NONE = {0};
-    const struct consumer_regex *re = m->regex.size > 0 ? entry_find(g, m) : NULL;
-    return re != NULL ? &re->topics : &NONE;
+    const struct consumer_regex *re = m->regex.size > 0 ? entry_find(g, m) : nullptr;
+    return re != nullptr ? &re->topics : &NONE;
 }
 
 bool consumer_regex_is_resolved(const struct group_consumer *g, const struct consumer_member *m)
 {
-    return m->regex.size == 0 || entry_find(g, m) != NULL;
+    return m->regex.size == 0 || entry_find(g, m) != nullptr;
 }
 
 uint64_t consumer_regex_hash(const struct group_consumer *g, const struct consumer_member *m)
 {
-    const struct consumer_regex *re = slice_is_null(m->principal) ? NULL : entry_find(g, m);
+    const struct consumer_regex *re = slice_is_null(m->principal) ? nullptr : entry_find(g, m);
     struct slice name = slice_is_null(m->instance_id) ? m->id : m->instance_id;
-    return re != NULL ? consumer_hash(re->hash, name.data, name.size) : 0;
+    return re != nullptr ? consumer_hash(re->hash, name.data, name.size) : 0;
 }
 
 static bool is_known(const struct group_consumer *g, struct slice pattern)
@@ -117,11 +117,11 @@ static void resolve(struct consumer_regex *re, const struct consumer_event *even
 {
     const struct image *img = event->img;
     VEC(struct slice) found = {0};
-    for (int32_t i = 0; re->compiled != NULL && i < img->topics_count; i++)
+    for (int32_t i = 0; re->compiled != nullptr && i < img->topics_count; i++)
         if (regex_matches(re->compiled, img->topics[i]->name))
             vec_push(&found, img->topics[i]->name);
     int32_t count = (int32_t)found.count;
-    if (event->shown != NULL && !slice_is_null(re->principal))
+    if (event->shown != nullptr && !slice_is_null(re->principal))
         count = event->shown(img, re->principal, re->host, found.items, count);
     consumer_names_set(&re->topics, found.items, count);
     vec_deinit(&found);
@@ -140,7 +140,7 @@ static struct consumer_regex *regex_add(struct group_consumer *g, const struct c
     re->principal = group_slice_copy(m->principal);
     re->host = group_slice_copy(m->client_host);
     if (regex_new(REGEX_RE2, m->regex, &re->compiled, reason) < 0)
-        re->compiled = NULL;
+        re->compiled = nullptr;
     list_push_back(&g->regexes, &re->link);
     return re;
 }
@@ -149,7 +149,7 @@ static struct consumer_regex *regex_add(struct group_consumer *g, const struct c
 static uint64_t results_key(const struct consumer_event *event)
 {
     const struct image *img = event->img;
-    int64_t acls = event->shown != NULL ? image_acls_version(img) : 0;
+    int64_t acls = event->shown != nullptr ? image_acls_version(img) : 0;
     uint64_t hash = consumer_hash(HASH_START, &acls, sizeof(acls));
     for (int32_t i = 0; i < img->topics_count; i++)
         hash = consumer_hash(hash, img->topics_by_id[i]->id.bytes, sizeof(struct uuid));
@@ -175,7 +175,7 @@ void consumer_regexes_follow(struct group_consumer *g, const struct consumer_eve
     if (!any)
         return;
     uint64_t key = results_key(event);
-    g->regexes_by_host = event->shown != NULL && hosts_matter(event->img);
+    g->regexes_by_host = event->shown != nullptr && hosts_matter(event->img);
     REGEXES(re, g)
     re->used = false;
     CONSUMER_MEMBERS(m, g)
@@ -183,7 +183,7 @@ void consumer_regexes_follow(struct group_consumer *g, const struct consumer_eve
         if (m->regex.size == 0)
             continue;
         struct consumer_regex *re = entry_find(g, m);
-        bool fresh = re == NULL;
+        bool fresh = re == nullptr;
         if (fresh)
             re = regex_add(g, m);
         if (!re->used && (fresh || key != g->regexes_key))

@@ -31,7 +31,7 @@ static void get_partitions(struct wire_reader *r, const struct image *img,
         (void)wire_get_array(r, false, false, item, &count);
         for (int32_t k = 0; k < count && r->err == 0; k++) {
             int32_t index = wire_get_i32(r);
-            if (topic != NULL && index >= 0)
+            if (topic != nullptr && index >= 0)
                 partition_set_push(out, topic->id, index, 0);
         }
     }
@@ -86,14 +86,14 @@ void embedded_assignment_encode(const struct partition_set *set, const struct im
     struct wire_writer w;
     int32_t topics = 0;
     for (size_t i = 0; i < set->count; i = partition_set_topic_end(set, i))
-        topics += image_find_topic_by_id(img, set->items[i].topic) != NULL;
+        topics += image_find_topic_by_id(img, set->items[i].topic) != nullptr;
     wire_writer_init(&w, out);
     wire_put_i16(&w, version);
     wire_put_i32(&w, topics);
     for (size_t i = 0, end; i < set->count; i = end) {
         const struct image_topic *topic = image_find_topic_by_id(img, set->items[i].topic);
         end = partition_set_topic_end(set, i);
-        if (topic == NULL)
+        if (topic == nullptr)
             continue;
         wire_put_string(&w, false, false, topic->name);
         wire_put_i32(&w, (int32_t)(end - i));

@@ -169,7 +169,7 @@ static void assignment_downgrade(struct group_classic *classic, const struct con
     partition_set_add(&held, &from->revoking);
     struct wire_reader r;
     struct buffer assignment = {0};
-    wire_reader_init(&r, group_member_metadata(classic, m), NULL);
+    wire_reader_init(&r, group_member_metadata(classic, m), nullptr);
     embedded_assignment_encode(&held, img, wire_get_i16(&r), &assignment);
     group_slice_set(&m->assignment, buffer_slice(&assignment));
     buffer_deinit(&assignment);

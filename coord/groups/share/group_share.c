@@ -67,8 +67,8 @@ static void partitions_find(struct group_share *g, const struct group_share_even
     FOR_EACH (m, g->members.items, g->members.count)
         FOR_EACH (name, m->topics.items, m->topics.count) {
             const struct image_topic *topic = image_find_topic(e->img, *name);
-            if (map_put(&seen, *name, m) == NULL &&
-                (topic == NULL ||
+            if (map_put(&seen, *name, m) == nullptr &&
+                (topic == nullptr ||
                  topic_sort_out(e, topic, consumer_names_have(&g->awaited, *name), there, missing)))
                 vec_push(&awaited, *name);
         }
@@ -188,13 +188,13 @@ static enum error_code check(const struct group_share *g, const struct group_sha
                              const struct group_share_event *e, struct group_reply *reply,
                              struct arena *arena)
 {
-    if (m == NULL && in->epoch != 0) {
+    if (m == nullptr && in->epoch != 0) {
         reply->beat.message =
             arena_printf(arena, "Member " SLICE_FMT " is not a member of group " SLICE_FMT ".",
                          SLICE_ARG(in->member_id), SLICE_ARG(e->group));
         return ERR_UNKNOWN_MEMBER_ID;
     }
-    if (m == NULL && g->members.count >= (size_t)e->size_max) {
+    if (m == nullptr && g->members.count >= (size_t)e->size_max) {
         reply->beat.message =
             arena_printf(arena, "The group has %d members, which is group.share.max.size.",
                          (int)g->members.count);
@@ -236,7 +236,7 @@ void group_share_heartbeat(struct group_share *g, const struct group_share_heart
     bool known = at < g->members.count && slice_equal(g->members.items[at].id, in->member_id);
     struct group_reply *reply = group_reply_add(fx, GROUP_REPLY_HEARTBEAT, &token, ERR_NONE);
     g->session_ms = e->session_ms;
-    reply->err = check(g, known ? &g->members.items[at] : NULL, in, e, reply, &fx->arena);
+    reply->err = check(g, known ? &g->members.items[at] : nullptr, in, e, reply, &fx->arena);
     if (reply->err != ERR_NONE)
         return;
     reply->member_id = arena_copy(&fx->arena, in->member_id);

@@ -40,9 +40,9 @@ static void keep(struct spread *s, struct taker *t, size_t most)
     for (size_t i = 0; i < before->count && t->has.count < most; i++) {
         const struct set_partition *p =
             partition_set_find(&s->partitions, before->items[i].topic, before->items[i].index);
-        size_t at = p != NULL ? (size_t)(p - s->partitions.items) : 0;
+        size_t at = p != nullptr ? (size_t)(p - s->partitions.items) : 0;
         bool kept = t->has.count > 0 && at <= t->has.items[t->has.count - 1]; /* both are sorted */
-        if (p != NULL && !kept && s->open[at] > 0)
+        if (p != nullptr && !kept && s->open[at] > 0)
             give(s, t, at);
     }
 }
@@ -51,7 +51,7 @@ static void keep(struct spread *s, struct taker *t, size_t most)
  * them takes another member's partition, and that member gets this one. */
 static void give_extra(struct spread *s, size_t at)
 {
-    struct taker *with_room = NULL, *without_it = NULL;
+    struct taker *with_room = nullptr, *without_it = nullptr;
     FOR_EACH (t, s->takers.items, s->takers.count) {
         bool room = t->has.count == s->low, lacks = !has(t, at);
         if (room && lacks) {
@@ -61,7 +61,7 @@ static void give_extra(struct spread *s, size_t at)
         with_room = room ? t : with_room;
         without_it = lacks ? t : without_it;
     }
-    CHECK(with_room != NULL && without_it != NULL);
+    CHECK(with_room != nullptr && without_it != nullptr);
     give(s, with_room, at);
     with_room->has.items[with_room->has.count - 1] = without_it->has.items[0];
     without_it->has.items[0] = at;
@@ -153,7 +153,7 @@ void group_share_widen(struct group_share *g, const struct image *img,
         partition_set_copy(&wider, &m->target);
         for (size_t i = 0; i < all->count && wider.count < SHARE_WIDE_MAX / g->members.count; i++) {
             const struct set_partition *p = &all->items[at];
-            if (partition_set_find(&m->target, p->topic, p->index) == NULL &&
+            if (partition_set_find(&m->target, p->topic, p->index) == nullptr &&
                 consumer_names_have(&m->topics, name_at(img, all, at)))
                 partition_set_push(&wider, p->topic, p->index, 0);
             at = (at + 1) % all->count;

@@ -7,7 +7,7 @@ void streams_answer_status(struct streams_heartbeat *beat, enum streams_status s
                            struct slice detail)
 {
     struct streams_group_heartbeat_response *out = beat->out;
-    if (out->status == NULL)
+    if (out->status == nullptr)
         out->status = streams_group_heartbeat_status_array(beat->arena, STATUSES_MAX);
     out->status[out->status_count++] =
         (struct streams_group_heartbeat_status){(int8_t)status, detail};
@@ -82,7 +82,7 @@ static void endpoints_gather(const struct streams_group *g, struct arena *arena,
             continue;
         struct slice key = arena_printf(arena, "%d " SLICE_FMT, m->port, SLICE_ARG(m->host));
         struct endpoint *e = map_find(all, key);
-        if (e == NULL) {
+        if (e == nullptr) {
             e = arena_need(arena, sizeof(*e));
             e->first = m;
             map_put(all, key, e);
@@ -124,7 +124,7 @@ static void missing_fill(const struct streams_topology *t, struct streams_heartb
     beat->missing = streams_group_heartbeat_topic_info_array(arena, t->topics_count);
     FOR_EACH (topic, t->topics, t->topics_count) {
         const struct streams_group_heartbeat_topic_info *told = topic->internal;
-        if (told == NULL || topic->existing > 0)
+        if (told == nullptr || topic->existing > 0)
             continue;
         struct streams_group_heartbeat_topic_info *o = &beat->missing[beat->missing_count++];
         o->name = arena_copy(arena, topic->name);

@@ -92,7 +92,7 @@ static void tasks_find(struct plan *p)
 static struct task *task_find(const struct plan *p, int32_t subtopology, int32_t partition)
 {
     bool exists = partition < p->topology->subtopologies[subtopology].tasks_count;
-    return exists ? &p->tasks[p->firsts[subtopology] + (size_t)partition] : NULL;
+    return exists ? &p->tasks[p->firsts[subtopology] + (size_t)partition] : nullptr;
 }
 
 static void holder_add(struct plan *p, struct holder **list, struct worker *w, int64_t progress)
@@ -107,14 +107,14 @@ static void history_note(struct plan *p, struct worker *w)
     const struct streams_member *m = w->member;
     FOR_EACH (had, m->target.items, m->target.count) {
         struct task *task = task_find(p, task_subtopology(had), had->index);
-        if (task != NULL && task_role(had) == TASK_ACTIVE)
+        if (task != nullptr && task_role(had) == TASK_ACTIVE)
             task->former = w;
-        else if (task != NULL)
+        else if (task != nullptr)
             holder_add(p, &task->copies, w, INT64_MAX);
     }
     FOR_EACH (stored, m->offsets.items, m->offsets.count) {
         struct task *task = task_find(p, stored->subtopology, stored->partition);
-        if (task != NULL)
+        if (task != nullptr)
             holder_add(p, &task->copies, w, MIN(stored->offset, INT64_MAX - 1));
     }
 }
@@ -127,7 +127,7 @@ static void workers_find(struct plan *p, const struct streams_group *g)
     MAP_FOR_EACH (entry, &g->members) {
         struct streams_member *m = entry->value;
         struct process *process = map_find(&by_id, m->process_id);
-        if (process == NULL) {
+        if (process == nullptr) {
             process = &p->processes[p->processes_count++];
             map_put(&by_id, m->process_id, process);
         }
@@ -152,7 +152,7 @@ static void give(struct plan *p, struct task *task, struct worker *w)
     p->spare -= w->tasks++ == p->total / p->workers_count;
     process->tasks++;
     process->marked = task;
-    for (struct worker *other = process->workers; other != NULL; other = other->next)
+    for (struct worker *other = process->workers; other != nullptr; other = other->next)
         if (other->tasks <= process->idlest->tasks)
             process->idlest = other;
 }
@@ -160,7 +160,7 @@ static void give(struct plan *p, struct task *task, struct worker *w)
 /* Call it before choosing workers for a task. */
 static void task_mark(const struct task *task)
 {
-    for (const struct holder *h = task->holders; h != NULL; h = h->next)
+    for (const struct holder *h = task->holders; h != nullptr; h = h->next)
         h->worker->process->marked = task;
 }
 
@@ -179,20 +179,20 @@ static struct worker *room_near(const struct plan *p, const struct task *task, s
 {
     if (has_room(p, task, w))
         return w;
-    return has_room(p, task, w->process->idlest) ? w->process->idlest : NULL;
+    return has_room(p, task, w->process->idlest) ? w->process->idlest : nullptr;
 }
 
 static struct worker *best_copy(const struct plan *p, const struct task *task)
 {
-    struct worker *best = task->former != NULL ? room_near(p, task, task->former) : NULL;
+    struct worker *best = task->former != nullptr ? room_near(p, task, task->former) : nullptr;
     int64_t progress = INT64_MIN;
-    if (best != NULL)
+    if (best != nullptr)
         return best;
-    for (const struct holder *h = task->copies; h != NULL; h = h->next) {
+    for (const struct holder *h = task->copies; h != nullptr; h = h->next) {
         struct worker *w = room_near(p, task, h->worker);
-        if (w == NULL)
+        if (w == nullptr)
             continue;
-        if (best == NULL || h->progress > progress ||
+        if (best == nullptr || h->progress > progress ||
             (h->progress == progress && w->tasks <= best->tasks)) {
             best = w;
             progress = h->progress;
@@ -211,11 +211,11 @@ static bool is_idler(const struct process *a, const struct process *b)
 /* NULL: every process has the task. */
 static struct worker *idlest(const struct plan *p, const struct task *task)
 {
-    const struct process *best = NULL;
+    const struct process *best = nullptr;
     FOR_EACH (process, p->processes, p->processes_count)
-        if (process->marked != task && (best == NULL || is_idler(process, best)))
+        if (process->marked != task && (best == nullptr || is_idler(process, best)))
             best = process;
-    return best != NULL ? best->idlest : NULL;
+    return best != nullptr ? best->idlest : nullptr;
 }
 
 static void fill(struct plan *p, struct task *task,
@@ -223,13 +223,13 @@ static void fill(struct plan *p, struct task *task,
 {
     struct worker *w;
     task_mark(task);
-    while (task->wanted > 0 && (w = choose(p, task)) != NULL)
+    while (task->wanted > 0 && (w = choose(p, task)) != nullptr)
         give(p, task, w);
 }
 
 static struct worker *former(const struct plan *p, const struct task *task)
 {
-    return task->former != NULL && has_room(p, task, task->former) ? task->former : NULL;
+    return task->former != nullptr && has_room(p, task, task->former) ? task->former : nullptr;
 }
 
 /* A member that has too many tasks keeps some of each subtopology. New tasks are dealt out one

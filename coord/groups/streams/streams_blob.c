@@ -57,7 +57,7 @@ void streams_group_encode(const struct streams_group *g, int64_t time_ms, struct
     wire_put_i64(&w, (int64_t)g->topics_hash);
     wire_put_i32(&w, g->standbys);
     wire_put_string(&w, true, true, g->stopper);
-    wire_put_bytes(&w, true, false, g->topology != NULL ? g->topology->bytes : SLICE(""));
+    wire_put_bytes(&w, true, false, g->topology != nullptr ? g->topology->bytes : SLICE(""));
     wire_put_count(&w, true, false, (int32_t)g->members.count);
     MAP_FOR_EACH (entry, &g->members)
         put_member(&w, entry->value);
@@ -91,7 +91,7 @@ static void get_tasks(struct wire_reader *r, const struct streams_topology *t,
 static void get_member(struct wire_reader *r, struct streams_group *g, int64_t now_ms)
 {
     struct slice id = wire_get_string(r, true, false);
-    if (r->err != 0 || map_find(&g->members, id) != NULL) {
+    if (r->err != 0 || map_find(&g->members, id) != nullptr) {
         wire_fail(r, -EBADMSG);
         return;
     }
@@ -141,16 +141,16 @@ int streams_group_decode(struct streams_group *g, struct slice blob,
     g->standbys = wire_get_i32(&r);
     g->stopper = group_slice_copy(wire_get_string(&r, true, true));
     struct slice topology = wire_get_bytes(&r, true, false);
-    g->topology = topology.size > 0 ? streams_topology_decode(topology) : NULL;
+    g->topology = topology.size > 0 ? streams_topology_decode(topology) : nullptr;
     int32_t count = get_count(&r);
-    if (g->topology == NULL && (count > 0 || topology.size > 0))
+    if (g->topology == nullptr && (count > 0 || topology.size > 0))
         wire_fail(&r, -EBADMSG);
     for (; count > 0 && r.err == 0; count--)
         get_member(&r, g, event->now_ms);
     wire_skip_tags(&r);
     bool good = known && r.err == 0 && wire_remaining(&r) == 0;
     arena_deinit(&arena);
-    if (good && g->topology != NULL)
+    if (good && g->topology != nullptr)
         streams_topology_follow(g->topology, event->img);
     if (good)
         return 0;

@@ -150,7 +150,7 @@ static void member_describe(const struct streams_group *g, const struct streams_
 void streams_group_describe(struct streams_group *g, const struct image *img, struct arena *arena,
                             struct streams_group_describe_group *out)
 {
-    if (g->topology != NULL) {
+    if (g->topology != nullptr) {
         streams_topology_follow(g->topology, img);
         out->topology = topology_describe(g->topology, arena);
     }

@@ -77,13 +77,13 @@ static bool member_find(const struct streams_group *g, struct streams_heartbeat 
     struct streams_member *named = *m = map_find(&g->members, in->member_id);
     bool joins = in->member_epoch == 0;
     if (slice_is_null(in->instance_id))
-        return joins || named != NULL ||
+        return joins || named != nullptr ||
                REFUSE(beat, ERR_UNKNOWN_MEMBER_ID,
                       "Member " SLICE_FMT " is not a member of group " SLICE_FMT ".",
                       SLICE_ARG(in->member_id), SLICE_ARG(in->group_id));
-    if (named == NULL || !slice_equal(named->instance_id, in->instance_id))
+    if (named == nullptr || !slice_equal(named->instance_id, in->instance_id))
         *m = streams_member_find_instance(g, in->instance_id);
-    if (*m == NULL && !joins)
+    if (*m == nullptr && !joins)
         return REFUSE(beat, ERR_UNKNOWN_MEMBER_ID, "Instance id " SLICE_FMT " is unknown.",
                       SLICE_ARG(in->instance_id));
     if (*m == named)
@@ -93,18 +93,19 @@ static bool member_find(const struct streams_group *g, struct streams_heartbeat 
                       "Static member " SLICE_FMT " with instance id " SLICE_FMT
                       " was fenced by member " SLICE_FMT ".",
                       SLICE_ARG(in->member_id), SLICE_ARG(in->instance_id), SLICE_ARG((*m)->id));
-    if (*m != NULL && (*m)->epoch != CONSUMER_EPOCH_LEAVE_STATIC)
+    if (*m != nullptr && (*m)->epoch != CONSUMER_EPOCH_LEAVE_STATIC)
         return REFUSE(beat, ERR_UNRELEASED_INSTANCE_ID,
                       "Static member " SLICE_FMT " with instance id " SLICE_FMT " cannot join the "
                       "group because the instance id is owned by " SLICE_FMT " member.",
                       SLICE_ARG(in->member_id), SLICE_ARG(in->instance_id), SLICE_ARG((*m)->id));
-    return named == NULL || REFUSE(beat, ERR_INVALID_REQUEST, "The member id is another member's.");
+    return named == nullptr ||
+           REFUSE(beat, ERR_INVALID_REQUEST, "The member id is another member's.");
 }
 
 static bool has_room(const struct streams_group *g, const struct streams_member *m,
                      struct streams_heartbeat *beat)
 {
-    return m != NULL || g->members.count < (size_t)g->config.size_max ||
+    return m != nullptr || g->members.count < (size_t)g->config.size_max ||
            REFUSE(beat, ERR_GROUP_MAX_SIZE_REACHED,
                   "The streams group has reached its maximum capacity of %d members.",
                   g->config.size_max);
@@ -115,16 +116,16 @@ static bool topology_take(struct streams_group *g, struct streams_heartbeat *bea
 {
     const struct streams_group_heartbeat_topology *told = beat->in->topology;
     bool sets = g->members.count == 0;
-    if (told == NULL || (!sets && told->epoch < g->topology->epoch))
+    if (told == nullptr || (!sets && told->epoch < g->topology->epoch))
         return true;
     struct buffer reason = {0};
     struct streams_topology *t = streams_topology_new(told, &reason);
-    if (t == NULL)
+    if (t == nullptr)
         refuse(beat, ERR_STREAMS_INVALID_TOPOLOGY, arena_copy(beat->arena, buffer_slice(&reason)));
     else if (!sets && !streams_topology_equal(t, g->topology))
         refuse(beat, ERR_INVALID_REQUEST, SLICE("Topology updates are not supported yet."));
     buffer_deinit(&reason);
-    sets = sets && t != NULL;
+    sets = sets && t != nullptr;
     streams_topology_free(sets ? g->topology : t);
     if (sets)
         g->topology = t;
@@ -151,8 +152,8 @@ static bool tasks_read(const struct streams_group *g, const struct streams_membe
         FOR_EACH (index, ids->partitions, position >= 0 ? ids->partitions_count : 0) {
             int32_t count = g->topology->subtopologies[position].tasks_count;
             if (ready && (*index < 0 || *index >= count) &&
-                partition_set_find(&m->assigned, key, *index) == NULL &&
-                partition_set_find(&m->revoking, key, *index) == NULL)
+                partition_set_find(&m->assigned, key, *index) == nullptr &&
+                partition_set_find(&m->revoking, key, *index) == nullptr)
                 return REFUSE(beat, ERR_INVALID_REQUEST,
                               "Task %d for subtopology " SLICE_FMT
                               " is invalid. Number of tasks for this subtopology: %d",
@@ -219,7 +220,7 @@ static struct streams_member *join(struct streams_group *g, struct streams_membe
 {
     if (g->members.count == 0)
         g->delay_end_ms = now_ms + g->config.initial_delay_ms;
-    if (m == NULL)
+    if (m == nullptr)
         return streams_member_add(g, id);
     if (m->epoch == CONSUMER_EPOCH_LEAVE_STATIC)
         streams_member_rename(g, m, id);
@@ -231,7 +232,7 @@ static void live(struct streams_group *g, struct streams_member *m, struct strea
                  const struct partition_set *owned, int64_t now_ms, struct group_effects *fx)
 {
     const struct streams_group_heartbeat_request *in = beat->in;
-    bool is_new = m == NULL, joins = in->member_epoch == 0;
+    bool is_new = m == nullptr, joins = in->member_epoch == 0;
     bool missed = joins || in->member_epoch != m->epoch;
     if (joins) {
         m = join(g, m, in->member_id, now_ms);
@@ -255,7 +256,7 @@ static void live(struct streams_group *g, struct streams_member *m, struct strea
     stop_note(g, in, fx);
     /* A member with an older epoch, or with other tasks, may have missed an answer. */
     bool tell = missed || !partition_set_equal(&before, &m->assigned) ||
-                (owned != NULL && !partition_set_equal(owned, &m->assigned));
+                (owned != nullptr && !partition_set_equal(owned, &m->assigned));
     streams_answer(g, m, tell, beat);
     partition_set_deinit(&before);
 }
@@ -277,7 +278,7 @@ void streams_group_heartbeat(struct streams_group *g, struct streams_heartbeat *
     struct partition_set owned = {0};
     streams_topology_follow(g->topology, event->img);
     if (in->member_epoch == 0 || member_check(g, m, beat, &owned))
-        live(g, m, beat, in->active_tasks_count >= 0 ? &owned : NULL, event->now_ms, fx);
+        live(g, m, beat, in->active_tasks_count >= 0 ? &owned : nullptr, event->now_ms, fx);
     partition_set_deinit(&owned);
 }
 
@@ -291,9 +292,9 @@ static bool had_task(const struct streams_group *g, const struct streams_member 
         return false;
     struct uuid key = task_key(TASK_ACTIVE, position);
     const struct set_partition *task = partition_set_find(&m->assigned, key, row->partition);
-    if (task == NULL)
+    if (task == nullptr)
         task = partition_set_find(&m->revoking, key, row->partition);
-    return task != NULL && task->epoch <= epoch;
+    return task != nullptr && task->epoch <= epoch;
 }
 
 enum error_code streams_group_check_commit(const struct streams_group *g, struct slice member_id,
@@ -303,7 +304,7 @@ enum error_code streams_group_check_commit(const struct streams_group *g, struct
     if (epoch < 0 && g->members.count == 0)
         return ERR_NONE;
     const struct streams_member *m = map_find(&g->members, member_id);
-    if (m == NULL)
+    if (m == nullptr)
         return ERR_UNKNOWN_MEMBER_ID;
     if (!modern)
         return ERR_UNSUPPORTED_VERSION;
@@ -319,8 +320,8 @@ const struct given_up *streams_group_lacks(const struct streams_group *g, struct
                                            const struct command_offset *row)
 {
     const struct streams_member *m = map_find(&g->members, member_id);
-    if (m == NULL || !streams_group_subscribes(g, row->topic) || had_task(g, m, INT32_MAX, row))
-        return NULL;
+    if (m == nullptr || !streams_group_subscribes(g, row->topic) || had_task(g, m, INT32_MAX, row))
+        return nullptr;
     return &m->given_up;
 }
 
@@ -330,7 +331,7 @@ enum error_code streams_group_check_fetch(const struct streams_group *g, struct 
     if (slice_is_null(member_id) && epoch < 0)
         return ERR_NONE;
     const struct streams_member *m = map_find(&g->members, member_id);
-    if (m == NULL)
+    if (m == nullptr)
         return ERR_UNKNOWN_MEMBER_ID;
     return epoch == m->epoch ? ERR_NONE : ERR_STALE_MEMBER_EPOCH;
 }

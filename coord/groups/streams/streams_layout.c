@@ -28,7 +28,7 @@ static bool is_fixed(const struct streams_topic *topic)
 /* A source topic may also serve as the changelog of a table. */
 static bool is_internal(const struct streams_topic *topic)
 {
-    return topic->internal != NULL && !topic->is_source;
+    return topic->internal != nullptr && !topic->is_source;
 }
 
 static int32_t width(const struct streams_topic *topic)
@@ -108,7 +108,7 @@ const char *streams_layout_check(struct streams_topology *t)
         if (topic->is_repartition && topic->needed == 0)
             return "Failed to compute number of partitions for all repartition topics, because a "
                    "repartition source topic is never used as a sink topic.";
-    return NULL;
+    return nullptr;
 }
 
 /* --- Joined topics --- */
@@ -261,9 +261,9 @@ void streams_topology_follow(struct streams_topology *t, const struct image *img
     uint64_t hash = 14695981039346656037u;
     FOR_EACH (topic, t->topics, t->topics_count) {
         const struct image_topic *found = image_find_topic(img, topic->name);
-        topic->existing = found != NULL ? found->partitions_count : 0;
+        topic->existing = found != nullptr ? found->partitions_count : 0;
         hash = consumer_hash(hash, &topic->existing, sizeof(topic->existing));
-        if (found != NULL)
+        if (found != nullptr)
             hash = consumer_hash(hash, found->id.bytes, sizeof(found->id.bytes));
     }
     if (t->seen_index < 0 || hash != t->hash)

@@ -92,7 +92,7 @@ struct streams_member *streams_member_find_instance(const struct streams_group *
         if (!slice_is_null(m->instance_id) && slice_equal(m->instance_id, instance_id))
             return m;
     }
-    return NULL;
+    return nullptr;
 }
 
 void streams_member_tag(struct streams_member *m, struct slice key, struct slice value)
@@ -130,7 +130,7 @@ static bool endpoint_update(struct streams_group *g, struct streams_member *m,
                             const struct streams_group_heartbeat_request *in)
 {
     const struct streams_group_heartbeat_endpoint *told = in->user_endpoint;
-    if (told == NULL) {
+    if (told == nullptr) {
         if (in->member_epoch != 0 || slice_is_null(m->host))
             return false;
         streams_endpoints_changed(g, m);
@@ -167,7 +167,8 @@ bool streams_member_update(struct streams_group *g, struct streams_member *m,
     matters |= group_rack_update(&m->rack, in->rack_id, in->member_epoch == 0);
     matters |= tags_update(m, in);
     matters |= endpoint_update(g, m, in);
-    matters |= number_update(&m->topology_epoch, in->topology != NULL ? in->topology->epoch : -1);
+    matters |=
+        number_update(&m->topology_epoch, in->topology != nullptr ? in->topology->epoch : -1);
     fx->changed |= matters;
     fx->changed |= group_slice_update(&m->instance_id, in->instance_id);
     fx->changed |= group_slice_update(&m->client_id, beat->client_id);
@@ -181,7 +182,7 @@ bool streams_member_update(struct streams_group *g, struct streams_member *m,
 size_t streams_group_bytes(const struct streams_group *g)
 {
     size_t bytes = sizeof(*g) + g->stopper.size;
-    if (g->topology != NULL) /* the names are keys of a map, too */
+    if (g->topology != nullptr) /* the names are keys of a map, too */
         bytes += g->topology->arena.used_bytes + g->topology->bytes.size +
                  g->topology->detail.capacity + g->topology->by_name.count * PIECE_BYTES;
     MAP_FOR_EACH (entry, &g->members) {

@@ -14,7 +14,7 @@ bool streams_member_is_reconciled(const struct streams_group *g, const struct st
 static bool holds(const struct partition_set *set, enum task_role role,
                   const struct set_partition *task)
 {
-    return partition_set_find(set, task_key(role, task_subtopology(task)), task->index) != NULL;
+    return partition_set_find(set, task_key(role, task_subtopology(task)), task->index) != nullptr;
 }
 
 static bool has(const struct streams_member *m, enum task_role role,
@@ -58,7 +58,7 @@ static void drop_unreleased(const struct streams_group *g, const struct streams_
 
 static bool still_owns(const struct partition_set *owned, const struct partition_set *revoking)
 {
-    if (owned == NULL)
+    if (owned == nullptr)
         return revoking->count > 0;
     FOR_EACH (task, owned->items, owned->count)
         if (covers(revoking, task))

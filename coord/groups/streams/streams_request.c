@@ -12,7 +12,7 @@ static const char *join_check(const struct streams_group_heartbeat_request *in)
         return "StandbyTasks must be empty when (re-)joining.";
     if (in->warmup_tasks_count != 0)
         return "WarmupTasks must be empty when (re-)joining.";
-    return in->topology == NULL ? "Topology must be non-null when (re-)joining." : NULL;
+    return in->topology == nullptr ? "Topology must be non-null when (re-)joining." : nullptr;
 }
 
 static const char *fields_check(const struct streams_group_heartbeat_request *in)
@@ -21,7 +21,7 @@ static const char *fields_check(const struct streams_group_heartbeat_request *in
                 (in->warmup_tasks_count >= 0);
     const char *blank =
         heartbeat_ids_check(in->member_id, in->group_id, in->instance_id, in->rack_id);
-    if (blank != NULL)
+    if (blank != nullptr)
         return blank;
     if (in->member_epoch == 0)
         return join_check(in);
@@ -29,7 +29,7 @@ static const char *fields_check(const struct streams_group_heartbeat_request *in
         return "InstanceId can't be null.";
     if (named != 0 && named != 3)
         return "If one task-type is non-null, all must be non-null.";
-    return in->topology != NULL ? "Topology can only be provided when (re-)joining." : NULL;
+    return in->topology != nullptr ? "Topology can only be provided when (re-)joining." : nullptr;
 }
 
 static enum error_code topology_check(const struct streams_group_heartbeat_topology *t,
@@ -62,5 +62,5 @@ enum error_code streams_request_check(const struct streams_group_heartbeat_reque
             arena, "MemberEpoch is %d, but must be greater than or equal to -2.", in->member_epoch);
     if (!slice_is_null(*message))
         return ERR_INVALID_REQUEST;
-    return in->topology != NULL ? topology_check(in->topology, arena, message) : ERR_NONE;
+    return in->topology != nullptr ? topology_check(in->topology, arena, message) : ERR_NONE;
 }

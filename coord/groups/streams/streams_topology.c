@@ -38,12 +38,12 @@ int32_t streams_subtopology_find(const struct streams_topology *t, struct slice 
 int32_t streams_topology_reader(const struct streams_topology *t, struct slice topic)
 {
     const struct streams_topic *known = map_find(&t->by_name, topic);
-    return known != NULL ? known->reader : -1;
+    return known != nullptr ? known->reader : -1;
 }
 
 void streams_topology_free(struct streams_topology *t)
 {
-    if (t == NULL)
+    if (t == nullptr)
         return;
     map_deinit(&t->by_name);
     buffer_deinit(&t->detail);
@@ -54,7 +54,7 @@ void streams_topology_free(struct streams_topology *t)
 static struct streams_topic *topic_get(struct streams_topology *t, struct slice name)
 {
     struct streams_topic *topic = map_find(&t->by_name, name);
-    if (topic == NULL) {
+    if (topic == nullptr) {
         topic = &t->topics[t->topics_count++];
         *topic = (struct streams_topic){.name = name, .reader = -1};
         map_put(&t->by_name, name, topic);
@@ -110,7 +110,7 @@ static const char *subtopology_check(const struct streams_group_heartbeat_subtop
             !positions_fit(group->repartition_source_topics, group->repartition_source_topics_count,
                            sub->repartition_source_topics_count))
             return "has a copartition group with a topic that it does not read";
-    return NULL;
+    return nullptr;
 }
 
 static bool build(struct streams_topology *t, const struct streams_group_heartbeat_topology *told,
@@ -127,7 +127,7 @@ static bool build(struct streams_topology *t, const struct streams_group_heartbe
     FOR_EACH (sub, told->subtopologies, told->subtopologies_count) {
         bool twice = sub != told->subtopologies && compare_told(sub - 1, sub) >= 0;
         const char *wrong = twice ? "is named twice" : subtopology_check(sub);
-        if (wrong != NULL) {
+        if (wrong != nullptr) {
             buffer_printf(reason, "Subtopology " SLICE_FMT " %s.", SLICE_ARG(sub->subtopology_id),
                           wrong);
             return false;
@@ -137,9 +137,9 @@ static bool build(struct streams_topology *t, const struct streams_group_heartbe
     }
     const char *wrong =
         t->epoch < 0 ? "Topology epoch must be non-negative." : streams_layout_check(t);
-    if (wrong != NULL)
+    if (wrong != nullptr)
         buffer_printf(reason, "%s", wrong);
-    return wrong == NULL;
+    return wrong == nullptr;
 }
 
 static struct streams_topology *decode(struct slice bytes, struct buffer *reason)
@@ -151,11 +151,11 @@ static struct streams_topology *decode(struct slice bytes, struct buffer *reason
     t->bytes = arena_copy(&t->arena, bytes);
     t->seen_index = -1;
     wire_reader_init(&r, t->bytes, &t->arena);
-    if (streams_group_heartbeat_request_decode(&r, 0, &request) == 0 && request.topology != NULL &&
-        build(t, request.topology, reason))
+    if (streams_group_heartbeat_request_decode(&r, 0, &request) == 0 &&
+        request.topology != nullptr && build(t, request.topology, reason))
         return t;
     streams_topology_free(t);
-    return NULL;
+    return nullptr;
 }
 
 struct streams_topology *streams_topology_decode(struct slice bytes)
@@ -188,7 +188,7 @@ static void encode_sorted(const struct streams_group_heartbeat_topology *told, s
 struct streams_topology *streams_topology_new(const struct streams_group_heartbeat_topology *told,
                                               struct buffer *reason)
 {
-    struct streams_topology *t = NULL;
+    struct streams_topology *t = nullptr;
     struct buffer bytes = {0};
     if (told->subtopologies_count <= STREAMS_SUBTOPOLOGIES_MAX)
         encode_sorted(told, &bytes);

@@ -36,7 +36,7 @@ static bool names_match(struct comparison *c, struct pair p)
 {
     if (slice_equal(avro_plain(p.reader->name), avro_plain(p.writer->name)))
         return true;
-    for (const struct json *alias = p.reader->aliases; alias != NULL;
+    for (const struct json *alias = p.reader->aliases; alias != nullptr;
          alias = alias->next, c->steps++)
         if (slice_equal(alias->text, p.writer->name))
             return true;
@@ -68,7 +68,7 @@ static bool mismatch(struct comparison *c, struct pair p, const struct avro_path
         buffer_printf(c->why, "; the reader needs a union with that type\n");
     else
         buffer_printf(c->why, "; keep the type, and use a new %s for the other one\n",
-                      path != NULL ? "field with a default" : "subject");
+                      path != nullptr ? "field with a default" : "subject");
     return false;
 }
 
@@ -76,22 +76,22 @@ static bool field_reads(struct comparison *c, const struct avro_member *field,
                         const struct avro_type *writer, const struct avro_path *path)
 {
     const struct avro_member *written = avro_member_find(writer, field->name);
-    for (const struct json *alias = field->aliases; alias != NULL;
+    for (const struct json *alias = field->aliases; alias != nullptr;
          alias = alias->next, c->steps++) {
         const struct avro_member *other = avro_member_find(writer, alias->text);
-        if (other != NULL && written != NULL && other != written)
+        if (other != nullptr && written != nullptr && other != written)
             return OBSTACLE(c, path,
                             "it matches two of the writer's fields; remove the alias \"" SLICE_FMT
                             "\"\n",
                             SLICE_ARG(other->name));
-        written = other != NULL ? other : written;
+        written = other != nullptr ? other : written;
     }
-    if (written != NULL)
+    if (written != nullptr)
         return reads(c, (struct pair){field->type, written->type}, path);
-    if (field->fallback != NULL)
+    if (field->fallback != nullptr)
         return true;
     bool is_nullable =
-        field->type->kind == AVRO_UNION && avro_member_find(field->type, SLICE("null")) != NULL;
+        field->type->kind == AVRO_UNION && avro_member_find(field->type, SLICE("null")) != nullptr;
     return OBSTACLE(c, path,
                     "the writer does not have it, and the reader has no default; give it %s, or an "
                     "alias if it was renamed\n",
@@ -101,7 +101,7 @@ static bool field_reads(struct comparison *c, const struct avro_member *field,
 static bool symbol_is_read(struct comparison *c, const struct avro_type *reader,
                            struct slice symbol, const struct avro_path *path)
 {
-    return reader->has_fallback || avro_member_find(reader, symbol) != NULL ||
+    return reader->has_fallback || avro_member_find(reader, symbol) != nullptr ||
            OBSTACLE(c, path,
                     "the reader's enum " SLICE_FMT " lacks the writer's symbol " SLICE_FMT
                     "; it needs that symbol, or a \"default\"\n",
@@ -126,9 +126,9 @@ static bool named_reads(struct comparison *c, struct pair p, const struct avro_p
 {
     struct map *failed = c->trials > 0 ? &c->failed : &c->reported;
     size_t before = c->assumed.count;
-    if (map_find(failed, MAP_KEY(p)) != NULL)
+    if (map_find(failed, MAP_KEY(p)) != nullptr)
         return false;
-    if (map_put(&c->fitting, MAP_KEY(p), c) != NULL)
+    if (map_put(&c->fitting, MAP_KEY(p), c) != nullptr)
         return true;
     c->steps += 16; /* so the steps bound the memory, too */
     vec_push(&c->assumed, p);
@@ -143,7 +143,7 @@ static bool named_reads(struct comparison *c, struct pair p, const struct avro_p
 static bool try_branch(struct comparison *c, struct pair p)
 {
     c->trials++;
-    bool good = reads(c, p, NULL);
+    bool good = reads(c, p, nullptr);
     c->trials--;
     return good;
 }
@@ -152,7 +152,7 @@ static bool try_branch(struct comparison *c, struct pair p)
 static bool any_branch_reads(struct comparison *c, struct pair p, const struct avro_path *path)
 {
     const struct avro_member *nearest = avro_member_find(p.reader, p.writer->name);
-    if (nearest != NULL && try_branch(c, (struct pair){nearest->type, p.writer}))
+    if (nearest != nullptr && try_branch(c, (struct pair){nearest->type, p.writer}))
         return true;
     c->steps += p.reader->count;
     FOR_EACH (m, p.reader->members, p.reader->count) {
@@ -161,9 +161,9 @@ static bool any_branch_reads(struct comparison *c, struct pair p, const struct a
             continue;
         if (try_branch(c, branch))
             return true;
-        nearest = nearest != NULL ? nearest : m;
+        nearest = nearest != nullptr ? nearest : m;
     }
-    if (nearest == NULL || c->trials > 0)
+    if (nearest == nullptr || c->trials > 0)
         return mismatch(c, p, path);
     return reads(c, (struct pair){nearest->type, p.writer}, path);
 }
@@ -181,10 +181,10 @@ static bool kind_reads(struct comparison *c, struct pair p, const struct avro_pa
         return any_branch_reads(c, p, path);
     if (!matches(c, p) || (r->kind == AVRO_FIXED && r->count != w->count))
         return mismatch(c, p, path);
-    if (r->items != NULL)
+    if (r->items != nullptr)
         return reads(c, (struct pair){r->items, w->items},
                      &(struct avro_path){path, SLICE_NULL, -1});
-    return r->members == NULL || named_reads(c, p, path);
+    return r->members == nullptr || named_reads(c, p, path);
 }
 
 static bool reads(struct comparison *c, struct pair p, const struct avro_path *path)
@@ -202,7 +202,7 @@ static bool reads(struct comparison *c, struct pair p, const struct avro_path *p
 bool avro_reads(const void *reader, const void *writer, size_t *steps, struct buffer *why)
 {
     struct comparison c = {.why = why};
-    bool good = reads(&c, (struct pair){reader, writer}, NULL);
+    bool good = reads(&c, (struct pair){reader, writer}, nullptr);
     if (!good && c.obstacles == 0)
         buffer_printf(
             why, "the schemas are nested too deeply, or comparing them takes more than %d steps\n",

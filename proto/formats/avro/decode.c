@@ -68,12 +68,12 @@ INLINE const struct avro_member *take_member(struct decoder *d, const struct avr
 {
     int64_t index;
     if (!take_long(d, &index))
-        return NULL;
+        return nullptr;
     if ((uint64_t)index < t->count)
         return &t->members[index];
     avro_refuse(d->why, d->path, "there is no index %lld in the ", (long long)index);
     avro_describe(d->why, t);
-    return NULL;
+    return nullptr;
 }
 
 INLINE bool take_steps(struct decoder *d, uint64_t count)
@@ -86,7 +86,7 @@ INLINE bool take_steps(struct decoder *d, uint64_t count)
 
 INLINE bool has_room(struct decoder *d, const struct buffer *json, size_t more)
 {
-    return json == NULL || json->size + more <= SCHEMA_OUTPUT_MAX ||
+    return json == nullptr || json->size + more <= SCHEMA_OUTPUT_MAX ||
            REFUSE(d, "the record has more than %d bytes as JSON", SCHEMA_OUTPUT_MAX);
 }
 
@@ -134,7 +134,7 @@ INLINE bool whole_walk(struct decoder *d, const struct avro_type *t, struct buff
         return false;
     if (t->kind == AVRO_INT && value != (int32_t)value)
         return REFUSE(d, "%lld does not fit an int", (long long)value);
-    if (json != NULL && (t->logical == NULL || !avro_time_write(t, value, json)))
+    if (json != nullptr && (t->logical == nullptr || !avro_time_write(t, value, json)))
         json_number(json, value);
     return true;
 }
@@ -145,9 +145,9 @@ INLINE bool value_walk(struct decoder *d, const struct avro_type *t, struct buff
     struct slice bytes = SLICE("null");
     bool good = true;
     if (t->kind == AVRO_UNION) {
-        if (json != NULL)
+        if (json != nullptr)
             return union_write(d, t, json);
-        if ((m = take_member(d, t)) == NULL)
+        if ((m = take_member(d, t)) == nullptr)
             return false;
         t = m->type;
     }
@@ -174,14 +174,14 @@ INLINE bool value_walk(struct decoder *d, const struct avro_type *t, struct buff
         good = take(d, (int64_t)t->count, &bytes);
         break;
     case AVRO_ENUM:
-        if ((m = take_member(d, t)) == NULL)
+        if ((m = take_member(d, t)) == nullptr)
             return false;
         bytes = m->quoted;
         break;
     default:
-        return json != NULL ? nested_write(d, t, json) : nested_check(d, t);
+        return json != nullptr ? nested_write(d, t, json) : nested_check(d, t);
     }
-    return good && (json == NULL || taken_write(d, t, bytes, json));
+    return good && (json == nullptr || taken_write(d, t, bytes, json));
 }
 
 INLINE bool fields_walk(struct decoder *d, const struct avro_type *t, struct avro_path *path,
@@ -189,7 +189,7 @@ INLINE bool fields_walk(struct decoder *d, const struct avro_type *t, struct avr
 {
     FOR_EACH (m, t->members, t->count) {
         path->name = m->name;
-        if (json != NULL)
+        if (json != nullptr)
             buffer_append_slice(json, m->quoted);
         if (!value_walk(d, m->type, json) || !has_room(d, json, 0))
             return false;
@@ -204,7 +204,7 @@ INLINE bool item_walk(struct decoder *d, const struct avro_type *t, struct avro_
     if (t->kind == AVRO_MAP) {
         if (!take_string(d, &key) || !has_room(d, json, key.size))
             return false;
-        if (json != NULL)
+        if (json != nullptr)
             json_key_slice(json, key);
     }
     path->name = key;
@@ -238,7 +238,7 @@ INLINE bool nested_walk(struct decoder *d, const struct avro_type *t, struct buf
 {
     struct avro_path path = {.parent = d->path};
     if (++d->depth > SCHEMA_DEPTH_MAX)
-        return avro_refuse(d->why, NULL, "the record is nested deeper than %d levels",
+        return avro_refuse(d->why, nullptr, "the record is nested deeper than %d levels",
                            SCHEMA_DEPTH_MAX);
     if (!take_steps(d, t->count))
         return false;
@@ -252,7 +252,7 @@ INLINE bool nested_walk(struct decoder *d, const struct avro_type *t, struct buf
 
 static bool nested_check(struct decoder *d, const struct avro_type *t)
 {
-    return nested_walk(d, t, NULL);
+    return nested_walk(d, t, nullptr);
 }
 
 static bool nested_write(struct decoder *d, const struct avro_type *t, struct buffer *json)
@@ -282,7 +282,7 @@ static bool union_write(struct decoder *d, const struct avro_type *t, struct buf
 {
     const struct avro_member *m = take_member(d, t);
     size_t start = json->size;
-    if (m == NULL || !value_walk(d, m->type, json))
+    if (m == nullptr || !value_walk(d, m->type, json))
         return false;
     start += json->data[start] == ',';
     if (!avro_text_means(t, m, slice_of(json->data + start, json->size - start), &d->trial_steps))
@@ -303,7 +303,7 @@ bool avro_decode(const void *parsed, struct schema_record record, struct buffer 
     const struct avro_type *t = parsed;
     struct decoder d = decoder_of(record.body, why);
     if (t->kind == AVRO_BYTES) /* serializers write these without a length */
-        return json == NULL || (taken_write(&d, t, record.body, json) && has_room(&d, json, 0));
+        return json == nullptr || (taken_write(&d, t, record.body, json) && has_room(&d, json, 0));
     if (!value_walk(&d, t, json) || !has_room(&d, json, 0))
         return false;
     return d.at == d.end || REFUSE(&d, "the schema reads only %td of the %zu bytes",
@@ -318,5 +318,5 @@ const struct avro_type *avro_branch_of(const struct avro_type *t, struct slice b
     struct decoder d = decoder_of(body, &why);
     const struct avro_member *m = take_member(&d, t);
     buffer_deinit(&why);
-    return m != NULL ? m->type : t;
+    return m != nullptr ? m->type : t;
 }

@@ -83,7 +83,7 @@ static bool whole_put(struct encoder *e, const struct avro_type *t, const struct
 {
     int64_t number = 0, max = t->kind == AVRO_INT ? INT32_MAX : INT64_MAX;
     bool is_text = value->kind == JSON_STRING && e->notation == READABLE, good = false;
-    if (is_text && t->logical != NULL)
+    if (is_text && t->logical != nullptr)
         good = avro_time_read(t, value->text, &number);
     else if (value->kind == JSON_NUMBER || (is_text && t->kind == AVRO_LONG))
         good = whole_read(e, value->text, max, &number);
@@ -162,10 +162,10 @@ static bool simple_put(struct encoder *e, const struct avro_type *t, const struc
         sized_put(e, value->text);
         return value->kind == JSON_STRING;
     case AVRO_ENUM:
-        symbol = value->kind == JSON_STRING ? avro_member_find(t, value->text) : NULL;
-        if (symbol != NULL)
+        symbol = value->kind == JSON_STRING ? avro_member_find(t, value->text) : nullptr;
+        if (symbol != nullptr)
             long_put(e, symbol - t->members);
-        return symbol != NULL;
+        return symbol != nullptr;
     default:
         return bytes_put(e, t, value);
     }
@@ -176,7 +176,7 @@ static bool simple_put(struct encoder *e, const struct avro_type *t, const struc
 static bool missing_put(struct encoder *e, const struct avro_member *field)
 {
     enum notation outer = e->notation;
-    if (field->fallback == NULL)
+    if (field->fallback == nullptr)
         return reports(e) && avro_refuse(e->why, e->path, "it is missing, and has no default");
     e->notation = MAX(outer, DEFAULT);
     bool good = value_put(e, field->type, field->fallback);
@@ -190,10 +190,10 @@ static bool fields_put(struct encoder *e, const struct avro_type *t, const struc
     const struct json **given = mem_zalloc((t->count + 1) * sizeof(*given));
     bool good = true;
     e->steps += t->count / 16;
-    for (const struct json *at = value->first; good && at != NULL; at = at->next) {
+    for (const struct json *at = value->first; good && at != nullptr; at = at->next) {
         const struct avro_member *m = avro_member_find(t, at->key);
         path->name = at->key;
-        if (m != NULL)
+        if (m != nullptr)
             given[m - t->members] = at;
         else if (e->notation == READABLE)
             good = reports(e) &&
@@ -203,7 +203,7 @@ static bool fields_put(struct encoder *e, const struct avro_type *t, const struc
     for (size_t i = 0; good && i < t->count; i++) {
         const struct avro_member *m = &t->members[i];
         path->name = m->name;
-        good = given[i] != NULL ? value_put(e, m->type, given[i]) : missing_put(e, m);
+        good = given[i] != nullptr ? value_put(e, m->type, given[i]) : missing_put(e, m);
     }
     free(given);
     return good;
@@ -212,9 +212,9 @@ static bool fields_put(struct encoder *e, const struct avro_type *t, const struc
 static bool items_put(struct encoder *e, const struct avro_type *t, const struct json *value,
                       struct avro_path *path)
 {
-    if (value->first != NULL)
+    if (value->first != nullptr)
         long_put(e, (int64_t)json_count(value));
-    for (const struct json *at = value->first; at != NULL; at = at->next, path->index++) {
+    for (const struct json *at = value->first; at != nullptr; at = at->next, path->index++) {
         path->name = at->key;
         if (t->kind == AVRO_MAP)
             sized_put(e, at->key);
@@ -254,10 +254,10 @@ static size_t round_of(const struct avro_type *t, const struct json *value, size
         return 1;
     case AVRO_INT:
     case AVRO_LONG:
-        return (value->kind == JSON_STRING) != (t->logical != NULL);
+        return (value->kind == JSON_STRING) != (t->logical != nullptr);
     case AVRO_BYTES:
     case AVRO_FIXED:
-        return value->kind == JSON_STRING && (t->logical == NULL || t->precision > 0);
+        return value->kind == JSON_STRING && (t->logical == nullptr || t->precision > 0);
     default:
         return t->kind == AVRO_RECORD && t->count != count ? 2 : 0;
     }
@@ -288,7 +288,7 @@ static bool may_take(const struct avro_type *t, enum json_kind kind)
         return t->kind == AVRO_ARRAY;
     case JSON_MAP:
         return t->kind == AVRO_MAP || t->kind == AVRO_RECORD ||
-               (t->kind == AVRO_FIXED && t->logical != NULL);
+               (t->kind == AVRO_FIXED && t->logical != nullptr);
     default:
         return t->kind == AVRO_BOOLEAN;
     }
@@ -310,35 +310,36 @@ static const struct avro_member *branches_try(struct encoder *e, const struct av
         if (branch_put(e, t, m, value))
             return m;
         if (m->type->kind != AVRO_NULL && e->steps - before >= most) {
-            *nearest = e->steps - before > most ? m : NULL;
+            *nearest = e->steps - before > most ? m : nullptr;
             most = e->steps - before;
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 /* A value may name its branch, as in Avro's own JSON: {"string": "a"}. */
 static const struct avro_member *branch_named(const struct encoder *e, const struct avro_type *t,
                                               const struct json *value)
 {
-    bool has_one = value->kind == JSON_MAP && value->first != NULL && value->first->next == NULL;
-    return has_one && e->notation == READABLE ? avro_member_find(t, value->first->key) : NULL;
+    bool has_one =
+        value->kind == JSON_MAP && value->first != nullptr && value->first->next == nullptr;
+    return has_one && e->notation == READABLE ? avro_member_find(t, value->first->key) : nullptr;
 }
 
 static bool union_put(struct encoder *e, const struct avro_type *t, const struct json *value)
 {
-    const struct avro_member *nearest = NULL, *named = branch_named(e, t, value);
+    const struct avro_member *nearest = nullptr, *named = branch_named(e, t, value);
     e->trials++;
-    bool good = (named != NULL && branch_put(e, t, named, value->first)) ||
-                branches_try(e, t, value, &nearest) != NULL;
+    bool good = (named != nullptr && branch_put(e, t, named, value->first)) ||
+                branches_try(e, t, value, &nearest) != nullptr;
     e->trials--;
     if (good || !reports(e))
         return good;
-    if (named != NULL)
+    if (named != nullptr)
         return branch_put(e, t, named, value->first);
-    if (nearest == NULL && value->kind == JSON_NUMBER)
+    if (nearest == nullptr && value->kind == JSON_NUMBER)
         nearest = avro_member_find(t, SLICE("long")) ?: avro_member_find(t, SLICE("int"));
-    return nearest != NULL ? branch_put(e, t, nearest, value) : misfit(e, t, value);
+    return nearest != nullptr ? branch_put(e, t, nearest, value) : misfit(e, t, value);
 }
 
 /* Most values need no trial, such as those of ["null", "string"]. */
@@ -349,7 +350,7 @@ static bool may_be_mistaken(const struct avro_type *t, const struct avro_member 
                                        [JSON_NUMBER] = '0', [JSON_STRING] = '"', [JSON_LIST] = '[',
                                        [JSON_MAP] = '{'};
     const char *first = memchr(FIRST_BYTES, text.data[0], sizeof(FIRST_BYTES));
-    enum json_kind kind = first != NULL ? (enum json_kind)(first - FIRST_BYTES) : JSON_NUMBER;
+    enum json_kind kind = first != nullptr ? (enum json_kind)(first - FIRST_BYTES) : JSON_NUMBER;
     FOR_EACH (other, t->members, t->count)
         if (other != m && may_take(other->type, kind))
             return true;
@@ -358,7 +359,7 @@ static bool may_be_mistaken(const struct avro_type *t, const struct avro_member 
         return false;
     text = slice_of(text.data + 2, text.size - 2);
     slice_next(&text, '"', &key);
-    return memchr(key.data, '\\', key.size) != NULL || avro_member_find(t, key) != NULL;
+    return memchr(key.data, '\\', key.size) != nullptr || avro_member_find(t, key) != nullptr;
 }
 
 bool avro_text_means(const struct avro_type *t, const struct avro_member *m, struct slice text,
@@ -377,8 +378,10 @@ bool avro_text_means(const struct avro_type *t, const struct avro_member *m, str
     struct encoder e = {.out = &out, .why = &why, .steps = *steps, .trials = 1};
     arena_init(&arena, SCHEMA_MEMORY_MAX);
     const struct json *value = format_json_read(&arena, text, &why);
-    const struct avro_member *nearest, *named = value != NULL ? branch_named(&e, t, value) : NULL;
-    bool means = value != NULL && (named == NULL || !branch_put(&e, t, named, value->first)) &&
+    const struct avro_member *nearest,
+        *named = value != nullptr ? branch_named(&e, t, value) : nullptr;
+    bool means = value != nullptr &&
+                 (named == nullptr || !branch_put(&e, t, named, value->first)) &&
                  branches_try(&e, t, value, &nearest) == m;
     *steps = e.steps;
     arena_deinit(&arena);
@@ -411,7 +414,7 @@ static bool value_put(struct encoder *e, const struct avro_type *t, const struct
         return false;
     if (t->kind == AVRO_UNION)
         return union_put(e, t, value);
-    if (t->kind == AVRO_RECORD || t->items != NULL)
+    if (t->kind == AVRO_RECORD || t->items != nullptr)
         return nested_put(e, t, value);
     return simple_put(e, t, value) || misfit(e, t, value);
 }
@@ -422,12 +425,12 @@ bool avro_encode(const void *parsed, struct slice message, const struct json *va
     const struct avro_type *t = parsed;
     struct encoder e = {.out = out, .why = why};
     if (message.size > 0)
-        return avro_refuse(why, NULL, "only a Protobuf schema has messages to choose from");
+        return avro_refuse(why, nullptr, "only a Protobuf schema has messages to choose from");
     bool good = t->kind == AVRO_BYTES ? avro_bytes_read(t, value, out) || misfit(&e, t, value)
                                       : value_put(&e, t, value);
     /* The decoder has a limit of its own, for the number of values. */
     return good && is_within_limits(&e) &&
-           avro_decode(t, (struct schema_record){.body = buffer_slice(out)}, NULL, why);
+           avro_decode(t, (struct schema_record){.body = buffer_slice(out)}, nullptr, why);
 }
 
 bool avro_defaults_fit(const struct avro_type *t, size_t *steps, struct buffer *why)
@@ -439,7 +442,7 @@ bool avro_defaults_fit(const struct avro_type *t, size_t *steps, struct buffer *
     bool good = true;
     FOR_EACH (m, t->members, t->count) {
         field.name = m->name;
-        good = good && (m->fallback == NULL || value_put(&e, m->type, m->fallback));
+        good = good && (m->fallback == nullptr || value_put(&e, m->type, m->fallback));
     }
     *steps = e.steps;
     buffer_deinit(&out);

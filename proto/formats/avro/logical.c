@@ -46,7 +46,7 @@ static int64_t number_at(const struct json *map, const char *key, int64_t max)
 {
     const struct json *value = json_get(map, key);
     int64_t number = 0;
-    return value == NULL ||
+    return value == nullptr ||
                    (value->kind == JSON_NUMBER && slice_to_number(value->text, 0, max, &number))
                ? number
                : -1;
@@ -84,7 +84,7 @@ void avro_value_describe(struct buffer *out, const struct avro_type *t)
     if (t->logical == &DECIMAL) {
         buffer_printf(out, "a decimal with at most %d digits before the point and %d behind it",
                       t->precision - t->scale, t->scale);
-    } else if (t->logical != NULL) {
+    } else if (t->logical != nullptr) {
         buffer_printf(out, "a %s such as %s", t->logical->name, t->logical->example);
     } else {
         avro_describe(out, t);
@@ -148,7 +148,7 @@ static bool duration_read(const struct json *value, struct buffer *out)
 {
     FOR_EACH (part, DURATION_PARTS, ARRAY_COUNT(DURATION_PARTS)) {
         int64_t number = number_at(value, *part, UINT32_MAX);
-        if (number < 0 || json_get(value, *part) == NULL)
+        if (number < 0 || json_get(value, *part) == nullptr)
             return false;
         buffer_append(out, &(uint32_t){htole32((uint32_t)number)}, 4);
     }
@@ -163,7 +163,7 @@ void avro_bytes_write(const struct avro_type *t, struct slice bytes, struct buff
         json_close(json, '"');
     } else if (t->logical == &DURATION) {
         duration_write(bytes.data, json);
-    } else if (t->logical == NULL || !decimal_write(json, bytes, t->scale)) {
+    } else if (t->logical == nullptr || !decimal_write(json, bytes, t->scale)) {
         json_open(json, '"');
         base64_append(json, bytes);
         json_close(json, '"');

@@ -75,19 +75,19 @@ static bool aliases_parse(struct parser *p, const struct json *source, bool of_t
                           const struct json **out)
 {
     struct json *list = own(source, "aliases");
-    if (list == NULL)
+    if (list == nullptr)
         return true;
     bool good = list->kind == JSON_LIST;
-    for (const struct json *at = list->first; at != NULL; at = at->next)
+    for (const struct json *at = list->first; at != nullptr; at = at->next)
         good &= at->kind == JSON_STRING;
     if (!good)
         return REFUSE(p, "\"aliases\" must be a list of strings");
     struct map seen = {0};
-    for (struct json **link = &list->first, *at; good && (at = *link) != NULL;) {
+    for (struct json **link = &list->first, *at; good && (at = *link) != nullptr;) {
         if (of_type)
             at->text = full_name(p, p->space, at->text);
         good = has_room(p) && size_check(p, at->text);
-        if (map_put(&seen, at->text, at) != NULL)
+        if (map_put(&seen, at->text, at) != nullptr)
             *link = at->next;
         else
             link = &at->next;
@@ -113,22 +113,22 @@ static struct slice quote(struct parser *p, struct slice name, const char *befor
 static bool order_parse(struct parser *p, struct json *order)
 {
     static const char *const ORDERS[] = {"ascending", "descending", "ignore"};
-    for (size_t i = 0; order != NULL && i < ARRAY_COUNT(ORDERS); i++) {
+    for (size_t i = 0; order != nullptr && i < ARRAY_COUNT(ORDERS); i++) {
         if (order->kind == JSON_STRING &&
             slice_equal_any_case(order->text, slice_from_text(ORDERS[i]))) {
             order->text = slice_from_text(ORDERS[i]);
             return true;
         }
     }
-    return order == NULL || REFUSE(p, "\"order\" must be ascending, descending or ignore");
+    return order == nullptr || REFUSE(p, "\"order\" must be ascending, descending or ignore");
 }
 
 static const struct avro_type *type_at(struct parser *p, const struct json *source, const char *key)
 {
     const struct json *type = json_get(source, key);
-    if (type == NULL)
+    if (type == nullptr)
         REFUSE(p, "\"%s\" is missing", key);
-    return type != NULL ? type_parse(p, type) : NULL;
+    return type != nullptr ? type_parse(p, type) : nullptr;
 }
 
 static bool field_parse(struct parser *p, const struct avro_type *t, struct avro_member *m)
@@ -143,11 +143,11 @@ static bool field_parse(struct parser *p, const struct avro_type *t, struct avro
     struct avro_path path = {.parent = p->path, .name = m->name};
     p->path = &path;
     m->type = type_at(p, m->source, "type");
-    bool good = m->type != NULL && order_parse(p, own(m->source, "order")) &&
+    bool good = m->type != nullptr && order_parse(p, own(m->source, "order")) &&
                 aliases_parse(p, m->source, false, &m->aliases);
     p->path = path.parent;
     struct json *fallback = own(m->source, "default");
-    if (good && fallback != NULL && fallback->kind == JSON_STRING &&
+    if (good && fallback != nullptr && fallback->kind == JSON_STRING &&
         (m->type->kind == AVRO_FLOAT || m->type->kind == AVRO_DOUBLE))
         avro_real_respell(p->arena, fallback);
     m->fallback = fallback;
@@ -168,9 +168,9 @@ static bool branch_parse(struct parser *p, struct avro_member *m)
     if (m->source->kind == JSON_LIST)
         return REFUSE(p, "a union cannot hold a union; list all types in one");
     m->type = type_parse(p, m->source);
-    if (m->type != NULL)
+    if (m->type != nullptr)
         m->name = m->type->name;
-    return m->type != NULL;
+    return m->type != nullptr;
 }
 
 static int by_name(const void *a, const void *b)
@@ -182,12 +182,12 @@ static int by_name(const void *a, const void *b)
 /* They are listed under `key`, or, for NULL, in the type's JSON itself. */
 static bool members_parse(struct parser *p, struct avro_type *t, const char *key)
 {
-    const struct json *list = key != NULL ? json_get(t->source, key) : t->source;
-    if (list == NULL || list->kind != JSON_LIST)
+    const struct json *list = key != nullptr ? json_get(t->source, key) : t->source;
+    if (list == nullptr || list->kind != JSON_LIST)
         return REFUSE(p, SLICE_FMT " needs a list of \"%s\"", SLICE_ARG(t->name), key ? key : "");
     t->members = arena_need(p->arena, json_count(list) * sizeof(*t->members));
     t->by_name = arena_need(p->arena, json_count(list) * sizeof(*t->by_name));
-    for (const struct json *at = list->first; at != NULL; at = at->next) {
+    for (const struct json *at = list->first; at != nullptr; at = at->next) {
         struct avro_member *m = &t->members[t->count];
         t->by_name[t->count++] = m;
         m->source = at;
@@ -221,7 +221,7 @@ static bool enum_parse(struct parser *p, struct avro_type *t)
     t->has_fallback = !slice_is_null(fallback);
     if (!members_parse(p, t, "symbols"))
         return false;
-    return !t->has_fallback || p->is_lenient || avro_member_find(t, fallback) != NULL ||
+    return !t->has_fallback || p->is_lenient || avro_member_find(t, fallback) != nullptr ||
            REFUSE(p, "the default of " SLICE_FMT " is not one of its symbols", SLICE_ARG(t->name));
 }
 
@@ -229,7 +229,7 @@ static bool fixed_parse(struct parser *p, struct avro_type *t)
 {
     const struct json *size = json_get(t->source, "size");
     int64_t count;
-    if (size == NULL || size->kind != JSON_NUMBER ||
+    if (size == nullptr || size->kind != JSON_NUMBER ||
         !slice_to_number(size->text, 0, INT32_MAX, &count))
         return REFUSE(p, SLICE_FMT " needs a \"size\", as a number of bytes", SLICE_ARG(t->name));
     t->count = (size_t)count;
@@ -245,7 +245,7 @@ static bool name_parse(struct parser *p, struct avro_type *t)
     t->name = full_name(p, slice_is_null(space) ? p->space : space, name);
     if (avro_kind_of(t->name) <= AVRO_STRING)
         return REFUSE(p, QUOTED " is the name of a primitive type", SLICE_ARG(t->name));
-    if (map_find(&p->open, t->name) != NULL)
+    if (map_find(&p->open, t->name) != nullptr)
         return REFUSE(p, SLICE_FMT " is defined inside itself; write only its name there",
                       SLICE_ARG(t->name));
     return name_check(p, t->name, true);
@@ -255,10 +255,10 @@ static bool name_parse(struct parser *p, struct avro_type *t)
 static const struct avro_type *named_parse(struct parser *p, struct avro_type *t)
 {
     if (!name_parse(p, t))
-        return NULL;
+        return nullptr;
     t->is_imported = p->is_import;
     struct avro_type *known = map_find(&p->named, t->name);
-    if (known == NULL) {
+    if (known == nullptr) {
         map_put(&p->named, t->name, t);
         known = t;
     } else if (known->kind == AVRO_UNDEFINED) {
@@ -277,25 +277,25 @@ static const struct avro_type *named_parse(struct parser *p, struct avro_type *t
     if (good && t != known && !avro_prints_alike(t, known))
         good =
             REFUSE(p, SLICE_FMT " has two different definitions; rename one", SLICE_ARG(t->name));
-    return good ? known : NULL;
+    return good ? known : nullptr;
 }
 
 static const struct avro_type *type_find(struct parser *p, const struct json *name)
 {
     enum avro_kind kind = avro_kind_of(name->text);
     if (kind <= AVRO_STRING) {
-        if (p->primitives[kind] == NULL)
+        if (p->primitives[kind] == nullptr)
             p->primitives[kind] = type_new(p, kind, name->text, name);
         return p->primitives[kind];
     }
     struct slice full = full_name(p, p->space, name->text);
     struct avro_type *t = map_find(&p->named, full);
-    if (t == NULL)
+    if (t == nullptr)
         t = map_find(&p->named, name->text);
-    if (t == NULL && kind != AVRO_UNDEFINED && kind != AVRO_UNION) {
+    if (t == nullptr && kind != AVRO_UNDEFINED && kind != AVRO_UNION) {
         REFUSE(p, "this type needs an object of its own: \"type\": {\"type\": " QUOTED ", ...}",
                SLICE_ARG(name->text));
-    } else if (t == NULL && size_check(p, full)) {
+    } else if (t == nullptr && size_check(p, full)) {
         t = type_new(p, AVRO_UNDEFINED, full, name);
         map_put(&p->named, full, t);
         p->looked_ahead = true;
@@ -309,13 +309,13 @@ static const struct avro_type *type_parse(struct parser *p, const struct json *s
         return type_find(p, source);
     if (source->kind == JSON_LIST) {
         struct avro_type *t = type_new(p, AVRO_UNION, SLICE("union"), source);
-        return members_parse(p, t, NULL) ? t : NULL;
+        return members_parse(p, t, nullptr) ? t : nullptr;
     }
     struct slice name = avro_text(source, "type");
     if (slice_is_null(name)) {
         REFUSE(p, "a type must be a name in quotes, a list of types, or an object whose \"type\" "
                   "is a name");
-        return NULL;
+        return nullptr;
     }
     enum avro_kind kind = slice_equals_text(name, "error") ? AVRO_RECORD : avro_kind_of(name);
     if (kind == AVRO_UNDEFINED || kind == AVRO_UNION)
@@ -328,7 +328,7 @@ static const struct avro_type *type_parse(struct parser *p, const struct json *s
         return t;
     }
     t->items = type_at(p, source, kind == AVRO_ARRAY ? "items" : "values");
-    return t->items != NULL ? t : NULL;
+    return t->items != nullptr ? t : nullptr;
 }
 
 /* --- The whole schema --- */
@@ -336,13 +336,13 @@ static const struct avro_type *type_parse(struct parser *p, const struct json *s
 static const struct avro_type *text_parse(struct parser *p, struct slice text)
 {
     const struct json *source = avro_json_read(p->arena, text, p->why);
-    return source != NULL ? type_parse(p, source) : NULL;
+    return source != nullptr ? type_parse(p, source) : nullptr;
 }
 
 static bool imports_parse(struct parser *p, const struct schema_source *source)
 {
     FOR_EACH (import, source->imports, source->imports_count) {
-        if (text_parse(p, import->text) != NULL)
+        if (text_parse(p, import->text) != nullptr)
             continue;
         if (has_room(p))
             buffer_printf(p->why, " (in the reference " QUOTED ")",
@@ -389,9 +389,9 @@ const void *avro_parse(struct arena *arena, const struct schema_source *source, 
     bool good = imports_parse(&p, source);
     p.is_import = false;
     p.is_lenient = source->is_stored;
-    const struct avro_type *root = good ? text_parse(&p, source->text) : NULL;
-    good = root != NULL && types_check(&p) && (!p.looked_ahead || print_check(&p, root));
+    const struct avro_type *root = good ? text_parse(&p, source->text) : nullptr;
+    good = root != nullptr && types_check(&p) && (!p.looked_ahead || print_check(&p, root));
     map_deinit(&p.named);
     map_deinit(&p.open);
-    return good ? root : NULL;
+    return good ? root : nullptr;
 }

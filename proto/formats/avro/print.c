@@ -18,31 +18,31 @@ struct printer {
 /* Keys that are not the user's own properties. The first one counts only for enums. */
 static const char *const TYPE_KEYS[] = {"default", "type",    "name",   "namespace",
                                         "doc",     "aliases", "fields", "symbols",
-                                        "items",   "values",  "size",   NULL};
-static const char *const FIELD_KEYS[] = {"name",  "type",    "doc", "default",
-                                         "order", "aliases", NULL};
+                                        "items",   "values",  "size",   nullptr};
+static const char *const FIELD_KEYS[] = {"name",  "type",    "doc",  "default",
+                                         "order", "aliases", nullptr};
 
 static void type_print(struct printer *p, const struct avro_type *t);
 
 static bool is_property(const struct json *value, const char *const *keys)
 {
-    while (*keys != NULL && !slice_equals_text(value->key, *keys))
+    while (*keys != nullptr && !slice_equals_text(value->key, *keys))
         keys++;
-    return *keys == NULL;
+    return *keys == nullptr;
 }
 
 static bool has_properties(const struct avro_type *t)
 {
     const struct json *at = t->source->first;
-    while (at != NULL && !is_property(at, TYPE_KEYS + 1))
+    while (at != nullptr && !is_property(at, TYPE_KEYS + 1))
         at = at->next;
-    return at != NULL;
+    return at != nullptr;
 }
 
 static void properties_print(struct printer *p, const struct json *source, const char *const *keys)
 {
     const struct json **items = json_items(source, p->is_sorted);
-    for (const struct json **at = items; *at != NULL; at++) {
+    for (const struct json **at = items; *at != nullptr; at++) {
         if (is_property(*at, keys)) {
             json_key_slice(p->out, (*at)->key);
             json_write(p->out, *at, p->is_sorted);
@@ -84,7 +84,7 @@ static int by_text(const void *a, const void *b)
 
 static void aliases_print(struct printer *p, const struct json *first, bool of_type)
 {
-    if (first == NULL || p->is_outline)
+    if (first == nullptr || p->is_outline)
         return;
     const struct json list = {.kind = JSON_LIST, .first = (struct json *)first};
     const struct json **aliases = json_items(&list, false);
@@ -92,7 +92,7 @@ static void aliases_print(struct printer *p, const struct json *first, bool of_t
         qsort(aliases, json_count(&list), sizeof(*aliases), by_text);
     json_key(p->out, "aliases");
     json_open(p->out, '[');
-    for (const struct json **at = aliases; *at != NULL; at++) {
+    for (const struct json **at = aliases; *at != nullptr; at++) {
         if (of_type)
             alias_print(p, (*at)->text);
         else
@@ -110,12 +110,12 @@ static void meaning_print(struct buffer *out, const struct json *value)
     if (value->kind == JSON_NUMBER && decimal_read_whole(value->text, &whole) &&
         whole == (int64_t)whole) {
         json_number(out, (int64_t)whole);
-    } else if (value->first == NULL) {
+    } else if (value->first == nullptr) {
         json_write(out, value, false);
     } else {
         const struct json **items = json_items(value, is_map);
         json_open(out, is_map ? '{' : '[');
-        for (const struct json **at = items; *at != NULL; at++) {
+        for (const struct json **at = items; *at != nullptr; at++) {
             if (is_map)
                 json_key_slice(out, (*at)->key);
             meaning_print(out, *at);
@@ -133,7 +133,7 @@ static void field_print(struct printer *p, const struct avro_member *m)
     type_print(p, m->type);
     if (!p->is_outline)
         text_print(p, m->source, "doc");
-    if (m->fallback != NULL) {
+    if (m->fallback != nullptr) {
         json_key(p->out, "default");
         if (p->is_meaning)
             meaning_print(p->out, m->fallback);
@@ -187,7 +187,7 @@ static void definition_print(struct printer *p, const struct avro_type *t)
     text_print(p, t->source, "type");
     if (t->kind >= AVRO_RECORD) {
         named_print(p, t);
-    } else if (t->items != NULL) {
+    } else if (t->items != nullptr) {
         json_key(p->out, t->kind == AVRO_ARRAY ? "items" : "values");
         type_print(p, t->items);
     }
@@ -207,7 +207,7 @@ static void type_print(struct printer *p, const struct avro_type *t)
     else if (t->kind <= AVRO_STRING && !has_properties(t))
         json_text(p->out, t->name);
     else if (t->kind >= AVRO_RECORD && (p->is_outline || (t->is_imported && !p->is_meaning) ||
-                                        map_put(&p->printed, t->name, p) != NULL))
+                                        map_put(&p->printed, t->name, p) != nullptr))
         name_print(p, t->name);
     else
         definition_print(p, t);

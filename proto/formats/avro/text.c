@@ -11,25 +11,25 @@ static size_t comment_size(const uint8_t *at, size_t left)
     if (left < 2 || at[0] != '/' || (at[1] != '/' && at[1] != '*'))
         return 0;
     const uint8_t *end = at[1] == '/' ? memchr(at, '\n', left) : memmem(at + 2, left - 2, "*/", 2);
-    return end == NULL ? left : (size_t)(end - at) + (at[1] == '/' ? 0 : 2);
+    return end == nullptr ? left : (size_t)(end - at) + (at[1] == '/' ? 0 : 2);
 }
 
 /* Comments become blanks, so that lines and columns stay. */
 static struct slice without_comments(struct arena *arena, struct slice text)
 {
-    uint8_t *copy = NULL;
+    uint8_t *copy = nullptr;
     bool is_quoted = false;
     for (size_t i = 0; i < text.size;) {
         size_t size = is_quoted ? 0 : comment_size(text.data + i, text.size - i);
         is_quoted ^= text.data[i] == '"';
         if (size == 0)
             i += text.data[i] == '\\' ? 2 : 1;
-        else if (copy == NULL)
+        else if (copy == nullptr)
             copy = memcpy(arena_need(arena, text.size), text.data, text.size);
         for (; size > 0; size--, i++)
             copy[i] = copy[i] == '\n' ? '\n' : ' ';
     }
-    return copy != NULL ? slice_of(copy, text.size) : text;
+    return copy != nullptr ? slice_of(copy, text.size) : text;
 }
 
 static void scientific_write(struct buffer *out, double number)
@@ -37,11 +37,11 @@ static void scientific_write(struct buffer *out, double number)
     char text[32];
     for (int digits = 1; digits < DBL_DECIMAL_DIG; digits++) {
         snprintf(text, sizeof(text), "%.*E", digits, number);
-        if (strtod(text, NULL) == number)
+        if (strtod(text, nullptr) == number)
             break;
     }
     const char *exponent = strchr(text, 'E') + 1;
-    buffer_printf(out, "%.*s%ld", (int)(exponent - text), text, strtol(exponent, NULL, 10));
+    buffer_printf(out, "%.*s%ld", (int)(exponent - text), text, strtol(exponent, nullptr, 10));
 }
 
 void avro_real_respell(struct arena *arena, struct json *value)
@@ -62,14 +62,14 @@ void avro_real_respell(struct arena *arena, struct json *value)
 static bool is_whole(const struct json *value)
 {
     for (size_t i = 0; i < value->text.size; i++)
-        if (memchr(".eE", value->text.data[i], 3) != NULL)
+        if (memchr(".eE", value->text.data[i], 3) != nullptr)
             return false;
     return true;
 }
 
 static void numbers_respell(struct arena *arena, struct json *value)
 {
-    for (; value != NULL; value = value->next) {
+    for (; value != nullptr; value = value->next) {
         numbers_respell(arena, value->first);
         if (value->kind != JSON_NUMBER)
             continue;

@@ -27,19 +27,19 @@ enum avro_kind avro_kind_of(struct slice name)
 struct slice avro_space(struct slice name)
 {
     const uint8_t *dot = memrchr(name.data, '.', name.size);
-    return slice_of(name.data, dot != NULL ? (size_t)(dot - name.data) : 0);
+    return slice_of(name.data, dot != nullptr ? (size_t)(dot - name.data) : 0);
 }
 
 struct slice avro_plain(struct slice name)
 {
     const uint8_t *dot = memrchr(name.data, '.', name.size);
-    return dot != NULL ? slice_of(dot + 1, name.size - (size_t)(dot + 1 - name.data)) : name;
+    return dot != nullptr ? slice_of(dot + 1, name.size - (size_t)(dot + 1 - name.data)) : name;
 }
 
 struct slice avro_text(const struct json *map, const char *key)
 {
     const struct json *value = json_get(map, key);
-    return value != NULL && value->kind == JSON_STRING ? value->text : SLICE_NULL;
+    return value != nullptr && value->kind == JSON_STRING ? value->text : SLICE_NULL;
 }
 
 static int compare_name(const void *name, const void *member)
@@ -52,7 +52,7 @@ const struct avro_member *avro_member_find(const struct avro_type *t, struct sli
 {
     const struct avro_member *const *found =
         bsearch(&name, t->by_name, t->count, sizeof(*found), compare_name);
-    return found != NULL ? *found : NULL;
+    return found != nullptr ? *found : nullptr;
 }
 
 struct slice avro_excerpt(struct slice text)
@@ -65,7 +65,7 @@ struct slice avro_excerpt(struct slice text)
 
 static void path_write(struct buffer *out, const struct avro_path *path)
 {
-    if (path->parent != NULL)
+    if (path->parent != nullptr)
         path_write(out, path->parent);
     else
         buffer_printf(out, slice_is_null(path->name) ? "item " : "field ");
@@ -85,9 +85,9 @@ bool avro_refuse(struct buffer *why, const struct avro_path *path, const char *f
     va_start(args, fmt);
     vsnprintf(text, sizeof(text), fmt, args);
     va_end(args);
-    if (path != NULL)
+    if (path != nullptr)
         path_write(why, path);
-    buffer_printf(why, "%s%s", path != NULL ? ": " : "", text);
+    buffer_printf(why, "%s%s", path != nullptr ? ": " : "", text);
     return false;
 }
 

@@ -14,7 +14,7 @@ static const struct js_link *link_new(struct js_proof *p, const struct js_value 
 
 struct js_facts js_with(struct js_proof *p, struct js_facts w, const struct js_value *schema)
 {
-    if (schema == NULL || !js_spend(p, LINK_STEPS))
+    if (schema == nullptr || !js_spend(p, LINK_STEPS))
         return w;
     JS_FOR_EACH (part, p, w.parts)
         if (part->schema == schema)
@@ -30,7 +30,7 @@ struct js_facts js_with(struct js_proof *p, struct js_facts w, const struct js_v
 bool js_covers_quietly(struct js_proof *p, const struct js_value *reader, struct js_facts w)
 {
     struct buffer *why = p->why;
-    p->why = NULL;
+    p->why = nullptr;
     bool holds = js_covers(p, reader, w);
     p->why = why;
     return holds;
@@ -95,7 +95,7 @@ static bool excludes(struct js_proof *p, const struct js_value *schema, struct j
     struct js_facts other = js_with(p, (struct js_facts){.types = w.types}, schema);
     JS_FOR_EACH (part, p, w.parts) {
         const struct js_value *refused = js_word(part->schema, JS_NOT);
-        if (refused != NULL && js_covers_exactly(p, refused, other))
+        if (refused != nullptr && js_covers_exactly(p, refused, other))
             return true;
     }
     JS_FOR_EACH (chosen, p, w.chosen) {
@@ -135,7 +135,7 @@ static bool swallows(struct js_proof *p, const struct js_value *branch, struct j
     if (!js_covers_exactly(p, branch, w) || means_objects(p, branch))
         return false;
     JS_FOR_EACH (part, p, js_with(p, JS_NO_FACTS, branch).parts)
-        if (js_member(part->schema, SLICE("format")) != NULL)
+        if (js_member(part->schema, SLICE("format")) != nullptr)
             return false;
     return true;
 }
@@ -148,30 +148,30 @@ static const struct js_value *rival_of(struct js_proof *p, const struct js_value
                                        struct js_facts w)
 {
     if (w.types == JS_OBJECT && !p->is_exact)
-        return NULL;
-    const struct js_value *choices = w.chosen != NULL ? w.chosen->schema->parent : NULL;
+        return nullptr;
+    const struct js_value *choices = w.chosen != nullptr ? w.chosen->schema->parent : nullptr;
     bool may_overlap = !p->is_exact &&
-                       (choices == NULL || choices == js_word(choices->parent, JS_ONE_OF)) &&
+                       (choices == nullptr || choices == js_word(choices->parent, JS_ONE_OF)) &&
                        (!means_objects(p, branch) || mean_objects(p, w.parts));
     FOR_EACH (other, branch->parent->items, branch->parent->count)
         if (other != branch && !excludes(p, other, w) && (!may_overlap || swallows(p, other, w)))
             return other;
-    return NULL;
+    return nullptr;
 }
 
 /* The writer has one type here. Most branches keep their position, so the search begins there. */
 static bool covers_by_branch(struct js_proof *p, const struct js_value *reader, enum js_keyword k,
                              struct js_facts w)
 {
-    const struct js_value *branches = js_word(reader, k), *rival = NULL;
+    const struct js_value *branches = js_word(reader, k), *rival = nullptr;
     size_t start = w.chosen ? (size_t)(w.chosen->schema - w.chosen->schema->parent->items) : 0;
     for (size_t i = 0; i < branches->count; i++) {
         const struct js_value *branch = &branches->items[(start + i) % branches->count];
         if (js_covers_quietly(p, branch, w) &&
-            (k == JS_ANY_OF || (rival = rival_of(p, branch, w)) == NULL))
+            (k == JS_ANY_OF || (rival = rival_of(p, branch, w)) == nullptr))
             return true;
     }
-    if (rival != NULL)
+    if (rival != nullptr)
         return js_obstacle(p, rival,
                            "a value of the writer may fit this branch and another one, which "
                            "oneOf forbids. Use anyOf");
@@ -191,7 +191,7 @@ static bool covers_by_branch(struct js_proof *p, const struct js_value *reader, 
 static bool covers_branches(struct js_proof *p, const struct js_value *reader, enum js_keyword k,
                             struct js_facts w)
 {
-    if (js_word(reader, k) == NULL || js_shares(p, reader, w, k, k))
+    if (js_word(reader, k) == nullptr || js_shares(p, reader, w, k, k))
         return true;
     for (unsigned type = JS_OBJECT, all = w.types; type > 0; type >>= 1) {
         w.types = all & type;
@@ -204,12 +204,12 @@ static bool covers_branches(struct js_proof *p, const struct js_value *reader, e
 static bool covers_condition(struct js_proof *p, const struct js_value *reader, struct js_facts w)
 {
     const struct js_value *test = js_word(reader, JS_IF);
-    if (test == NULL)
+    if (test == nullptr)
         return true;
     struct js_facts passing = js_with(p, w, test), failing = w;
     JS_FOR_EACH (part, p, w.parts) {
         const struct js_value *own = js_word(part->schema, JS_IF);
-        if (own != NULL && js_same(p, test, own)) {
+        if (own != nullptr && js_same(p, test, own)) {
             passing = js_with(p, passing, js_word(part->schema, JS_THEN));
             failing = js_with(p, failing, js_word(part->schema, JS_ELSE));
         }
@@ -240,7 +240,7 @@ static bool covers_keywords(struct js_proof *p, const struct js_value *reader, s
             holds &= js_covers(p, &js_schemas(reader, k)[i], w);
     for (enum js_keyword k = JS_ANY_OF; k <= JS_ONE_OF && js_goes_on(p, holds); k++)
         holds &= covers_branches(p, reader, k, w);
-    if (refused != NULL && js_goes_on(p, holds) && !excludes(p, refused, w))
+    if (refused != nullptr && js_goes_on(p, holds) && !excludes(p, refused, w))
         holds = js_obstacle(p, refused,
                             "the reader refuses such values, and the writer may allow some of "
                             "them. Keep it as it was");
@@ -289,14 +289,14 @@ const struct js_value *js_open_branches(struct js_proof *p, struct js_facts w)
     JS_FOR_EACH (part, p, w.parts) {
         for (enum js_keyword k = JS_ANY_OF; k <= JS_ONE_OF; k++) {
             const struct js_value *branches = js_word(part->schema, k);
-            JS_FOR_EACH (chosen, p, branches != NULL ? w.chosen : NULL)
+            JS_FOR_EACH (chosen, p, branches != nullptr ? w.chosen : nullptr)
                 if (chosen->schema->parent == branches)
-                    branches = NULL;
-            if (branches != NULL)
+                    branches = nullptr;
+            if (branches != nullptr)
                 return branches;
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 static bool covers_cases(struct js_proof *p, const struct js_value *reader, struct js_facts w)
@@ -307,10 +307,10 @@ static bool covers_cases(struct js_proof *p, const struct js_value *reader, stru
         return true;
     const struct js_value *branches = js_open_branches(p, w);
     struct buffer *why = p->why;
-    p->why = branches != NULL ? NULL : why;
+    p->why = branches != nullptr ? nullptr : why;
     bool holds = covers_keywords(p, reader, w);
     p->why = why;
-    if (holds || branches == NULL)
+    if (holds || branches == nullptr)
         return holds;
     FOR_EACH (branch, branches->items, branches->count) {
         struct js_facts one = js_with(p, w, branch);
@@ -323,7 +323,7 @@ static bool covers_cases(struct js_proof *p, const struct js_value *reader, stru
 
 bool js_covers(struct js_proof *p, const struct js_value *reader, struct js_facts w)
 {
-    if (reader == NULL || w.types == 0)
+    if (reader == nullptr || w.types == 0)
         return js_spend(p, 1);
     JS_FOR_EACH (part, p, w.parts)
         if (js_same(p, reader, part->schema))
@@ -339,7 +339,7 @@ bool js_covers(struct js_proof *p, const struct js_value *reader, struct js_fact
         buffer_append_slice(&key, MAP_KEY(chosen->schema));
     struct js_claim *claim = js_claim_begin(p, buffer_slice(&key), &holds);
     buffer_deinit(&key);
-    return claim != NULL ? js_claim_end(p, claim, covers_cases(p, reader, w)) : holds;
+    return claim != nullptr ? js_claim_end(p, claim, covers_cases(p, reader, w)) : holds;
 }
 
 static bool same_documents(const struct js_schema *a, const struct js_schema *b)

@@ -10,9 +10,9 @@ struct rest {
 static bool lists_conditionally(const struct js_value *schema)
 {
     for (enum js_keyword k = JS_ANY_OF; k <= JS_DEPENDENT_SCHEMAS; k++)
-        if (js_word(schema, k) != NULL)
+        if (js_word(schema, k) != nullptr)
             return true;
-    return js_word(schema, JS_CONTAINS) != NULL;
+    return js_word(schema, JS_CONTAINS) != nullptr;
 }
 
 /* `plain` is additionalProperties or items. Its "unevaluated" twin also spares what inner schemas
@@ -21,24 +21,24 @@ static struct rest rest_of(struct js_proof *p, const struct js_value *schema, en
                            bool is_writer)
 {
     enum js_keyword twin = plain == JS_ITEMS ? JS_UNEVALUATED_ITEMS : JS_UNEVALUATED_PROPERTIES;
-    struct rest own = {js_word(schema, plain), {schema, NULL}};
-    if (own.schema != NULL || js_word(schema, twin) == NULL)
+    struct rest own = {js_word(schema, plain), {schema, nullptr}};
+    if (own.schema != nullptr || js_word(schema, twin) == nullptr)
         return own;
     const struct js_link *all = js_with(p, JS_NO_FACTS, schema).parts;
     JS_FOR_EACH (part, p, all) {
         const struct js_value *s = part->schema;
-        if (js_word(s, plain) != NULL || (s != schema && js_word(s, twin) != NULL) ||
+        if (js_word(s, plain) != nullptr || (s != schema && js_word(s, twin) != nullptr) ||
             (is_writer && lists_conditionally(s)))
             return own;
     }
-    return all != NULL ? (struct rest){js_word(schema, twin), *all} : own;
+    return all != nullptr ? (struct rest){js_word(schema, twin), *all} : own;
 }
 
 /* Then an open writer has no further properties, and a closed reader ignores those it lacks. A
  * branch of the writer may name more properties, so it has to be chosen first. */
 static bool is_lenient(struct js_proof *p, struct js_facts w)
 {
-    return p->is_lenient && !p->is_exact && js_open_branches(p, w) == NULL;
+    return p->is_lenient && !p->is_exact && js_open_branches(p, w) == nullptr;
 }
 
 /* --- Properties with a name --- */
@@ -48,7 +48,7 @@ static enum js_answer is_listed(struct js_proof *p, const struct rest *rest, str
     enum js_answer listed = JS_NO;
     JS_FOR_EACH (lister, p, &rest->listers) {
         const struct js_value *patterns = js_word(lister->schema, JS_PATTERN_PROPERTIES);
-        if (js_find(p, js_word(lister->schema, JS_PROPERTIES), name) != NULL)
+        if (js_find(p, js_word(lister->schema, JS_PROPERTIES), name) != nullptr)
             return JS_YES;
         FOR_EACH (pattern, js_items(patterns), js_count(patterns)) {
             enum js_answer found = js_matches(p, pattern->key, name);
@@ -69,7 +69,7 @@ struct js_facts js_property_of(struct js_proof *p, struct js_facts w, struct sli
         FOR_EACH (pattern, js_items(patterns), js_count(patterns))
             if (js_matches(p, pattern->key, name) == JS_YES)
                 value = js_with(p, value, pattern);
-        if (rest.schema != NULL && is_listed(p, &rest, name) == JS_NO)
+        if (rest.schema != nullptr && is_listed(p, &rest, name) == JS_NO)
             value = js_with(p, value, rest.schema);
         if (js_accepts(p, js_word(part->schema, JS_PROPERTY_NAMES), &text) == JS_NO)
             value.types = 0;
@@ -80,7 +80,7 @@ struct js_facts js_property_of(struct js_proof *p, struct js_facts w, struct sli
 static bool is_named(struct js_proof *p, const struct js_link *schemas, struct slice name)
 {
     JS_FOR_EACH (part, p, schemas)
-        if (js_find(p, js_word(part->schema, JS_PROPERTIES), name) != NULL)
+        if (js_find(p, js_word(part->schema, JS_PROPERTIES), name) != nullptr)
             return true;
     return false;
 }
@@ -94,10 +94,10 @@ static bool covers_property(struct js_proof *p, const struct js_value *reader,
     struct js_value text = js_string(name);
     if (value.types == 0)
         return true;
-    bool is_free = value.parts == NULL || value.parts->schema->count == 0;
+    bool is_free = value.parts == nullptr || value.parts->schema->count == 0;
     if (is_free && is_lenient(p, w) && !is_named(p, w.parts, name))
         return true;
-    if (p->why != NULL && is_free && !is_named(p, w.parts, name) &&
+    if (p->why != nullptr && is_free && !is_named(p, w.parts, name) &&
         !js_covers_quietly(p, own, value))
         return js_obstacle(
             p, own,
@@ -111,7 +111,7 @@ static bool covers_property(struct js_proof *p, const struct js_value *reader,
     FOR_EACH (pattern, js_items(patterns), js_count(patterns))
         if (js_matches(p, pattern->key, name) != JS_NO)
             holds &= js_covers(p, pattern, value);
-    if (rest->schema == NULL || is_listed(p, rest, name) == JS_YES)
+    if (rest->schema == nullptr || is_listed(p, rest, name) == JS_YES)
         return holds;
     if (rest->schema->kind == JSON_FALSE)
         return js_obstacle(p, reader,
@@ -127,7 +127,7 @@ static bool covers_property(struct js_proof *p, const struct js_value *reader,
 static bool has_pattern(struct js_proof *p, const struct js_link *schemas, struct slice pattern)
 {
     JS_FOR_EACH (part, p, schemas)
-        if (js_find(p, js_word(part->schema, JS_PATTERN_PROPERTIES), pattern) != NULL)
+        if (js_find(p, js_word(part->schema, JS_PATTERN_PROPERTIES), pattern) != nullptr)
             return true;
     return false;
 }
@@ -140,12 +140,12 @@ static bool covers_unnamed(struct js_proof *p, const struct js_value *wanted,
     struct rest best = {0};
     JS_FOR_EACH (part, p, w.parts) {
         struct rest rest = rest_of(p, part->schema, JS_ADDITIONAL_PROPERTIES, true);
-        if (rest.schema != NULL &&
-            (best.schema == NULL ||
+        if (rest.schema != nullptr &&
+            (best.schema == nullptr ||
              js_covers_quietly(p, wanted, js_with(p, JS_NO_FACTS, rest.schema))))
             best = rest;
     }
-    if (js_count(best.schema) == 0 && (best.schema == NULL || best.schema->kind != JSON_FALSE))
+    if (js_count(best.schema) == 0 && (best.schema == nullptr || best.schema->kind != JSON_FALSE))
         return is_lenient(p, w) || js_covers_quietly(p, wanted, JS_NO_FACTS) ||
                js_obstacle(p, wanted,
                            "the reader restricts further properties, but the writer's object is "
@@ -174,7 +174,8 @@ static bool covers_pattern(struct js_proof *p, const struct js_value *pattern, s
         const struct js_value *own = js_word(part->schema, JS_PATTERN_PROPERTIES);
         value = js_with(p, value, js_find(p, own, pattern->key));
     }
-    return value.parts != NULL ? js_covers(p, pattern, value) : covers_unnamed(p, pattern, NULL, w);
+    return value.parts != nullptr ? js_covers(p, pattern, value)
+                                  : covers_unnamed(p, pattern, nullptr, w);
 }
 
 static bool covers_properties(struct js_proof *p, const struct js_value *reader, struct js_facts w)
@@ -183,21 +184,21 @@ static bool covers_properties(struct js_proof *p, const struct js_value *reader,
     const struct js_value *patterns = js_word(reader, JS_PATTERN_PROPERTIES);
     struct rest rest = rest_of(p, reader, JS_ADDITIONAL_PROPERTIES, false);
     bool holds = true;
-    if (rest.schema != NULL && rest.schema->kind == JSON_FALSE && is_lenient(p, w))
-        rest.schema = NULL;
+    if (rest.schema != nullptr && rest.schema->kind == JSON_FALSE && is_lenient(p, w))
+        rest.schema = nullptr;
     for (uint32_t i = 0; i < js_count(own) && js_goes_on(p, holds); i++)
         holds &= covers_property(p, reader, &rest, w, own->items[i].key);
-    if (rest.schema == NULL && patterns == NULL)
+    if (rest.schema == nullptr && patterns == nullptr)
         return holds;
     JS_FOR_EACH (part, p, w.parts) {
         const struct js_value *others = js_word(part->schema, JS_PROPERTIES);
         for (uint32_t i = 0; i < js_count(others) && js_goes_on(p, holds); i++)
-            if (js_find(p, own, others->items[i].key) == NULL)
+            if (js_find(p, own, others->items[i].key) == nullptr)
                 holds &= covers_property(p, reader, &rest, w, others->items[i].key);
     }
     for (uint32_t i = 0; i < js_count(patterns) && js_goes_on(p, holds); i++)
         holds &= covers_pattern(p, &patterns->items[i], w);
-    return (rest.schema == NULL || covers_unnamed(p, rest.schema, &rest.listers, w)) && holds;
+    return (rest.schema == nullptr || covers_unnamed(p, rest.schema, &rest.listers, w)) && holds;
 }
 
 /* --- Which properties there are --- */
@@ -267,7 +268,7 @@ static const struct js_value *item_of(struct js_proof *p, const struct js_value 
     if (index < js_schemas_count(schema, JS_PREFIX_ITEMS))
         return &js_schemas(schema, JS_PREFIX_ITEMS)[index];
     struct rest rest = rest_of(p, schema, JS_ITEMS, is_writer);
-    return index >= longest_prefix(p, &rest.listers) ? rest.schema : NULL;
+    return index >= longest_prefix(p, &rest.listers) ? rest.schema : nullptr;
 }
 
 static bool covers_items(struct js_proof *p, const struct js_value *reader, struct js_facts w)
@@ -291,7 +292,7 @@ static bool covers_items(struct js_proof *p, const struct js_value *reader, stru
 
 static struct slice count_of(const struct js_value *schema, enum js_keyword k, const char *usual)
 {
-    return js_word(schema, k) != NULL ? js_word(schema, k)->text : slice_from_text(usual);
+    return js_word(schema, k) != nullptr ? js_word(schema, k)->text : slice_from_text(usual);
 }
 
 static bool keeps_contains(struct js_proof *p, const struct js_value *reader, struct js_facts w)
@@ -301,12 +302,12 @@ static bool keeps_contains(struct js_proof *p, const struct js_value *reader, st
     JS_FOR_EACH (part, p, w.parts) {
         const struct js_value *own = js_word(part->schema, JS_CONTAINS);
         const struct js_value *own_most = js_word(part->schema, JS_MAX_CONTAINS);
-        if (own == NULL || !js_covers_exactly(p, wanted, js_with(p, JS_NO_FACTS, own)) ||
+        if (own == nullptr || !js_covers_exactly(p, wanted, js_with(p, JS_NO_FACTS, own)) ||
             js_number_compare(count_of(part->schema, JS_MIN_CONTAINS, "1"),
                               count_of(reader, JS_MIN_CONTAINS, "1")) < 0)
             continue;
-        if (most == NULL ||
-            (own_most != NULL && js_value_compare(own_most, most) <= 0 && js_same(p, wanted, own)))
+        if (most == nullptr || (own_most != nullptr && js_value_compare(own_most, most) <= 0 &&
+                                js_same(p, wanted, own)))
             return true;
     }
     return false;
@@ -317,11 +318,11 @@ bool js_covers_array(struct js_proof *p, const struct js_value *reader, struct j
     const struct js_value *unique = js_word(reader, JS_UNIQUE_ITEMS);
     const struct js_value *contains = js_word(reader, JS_CONTAINS);
     bool holds = covers_items(p, reader, w);
-    if (unique != NULL && !js_shares(p, reader, w, JS_UNIQUE_ITEMS, JS_UNIQUE_ITEMS))
+    if (unique != nullptr && !js_shares(p, reader, w, JS_UNIQUE_ITEMS, JS_UNIQUE_ITEMS))
         holds = js_obstacle(p, unique,
                             "the reader needs unique items, but the writer may repeat them. Keep "
                             "it as it was");
-    if (contains != NULL && !keeps_contains(p, reader, w))
+    if (contains != nullptr && !keeps_contains(p, reader, w))
         holds = js_obstacle(p, contains,
                             "the writer may have too few or too many such items for the reader. "
                             "Keep it as it was");

@@ -38,16 +38,16 @@ static bool decode(const void *parsed, struct schema_record record, struct buffe
 {
     (void)parsed;
     struct arena arena;
-    if (json == NULL)
+    if (json == nullptr)
         return format_json_check(record.body, why);
     if (!fits(record.body.size, why))
         return false;
     arena_init(&arena, SCHEMA_MEMORY_MAX);
     const struct json *value = format_json_read(&arena, record.body, why);
-    if (value != NULL)
+    if (value != nullptr)
         json_write(json, value, false);
     arena_deinit(&arena);
-    return value != NULL;
+    return value != nullptr;
 }
 
 static bool encode(const void *parsed, struct slice message, const struct json *value,
@@ -67,7 +67,7 @@ static struct slice record_name(const void *parsed, struct schema_record record)
     (void)record;
     const struct js_schema *s = parsed;
     const struct js_value *title = js_member(s->documents, SLICE("title"));
-    return title != NULL && title->kind == JSON_STRING ? title->text : SLICE_NULL;
+    return title != nullptr && title->kind == JSON_STRING ? title->text : SLICE_NULL;
 }
 
 const struct format JSON_SCHEMA_FORMAT = {.parse = parse,

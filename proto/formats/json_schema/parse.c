@@ -65,10 +65,10 @@ static void expect(struct parser *p, const struct js_value *v, bool is_right, co
 
 static void enqueue(struct parser *p, struct js_value *v)
 {
-    if (v->rules != NULL || p->has_failed)
+    if (v->rules != nullptr || p->has_failed)
         return;
     v->rules = arena_alloc(p->arena, sizeof(*v->rules));
-    expect(p, v, v->rules != NULL, "is one schema too many: they need too much memory");
+    expect(p, v, v->rules != nullptr, "is one schema too many: they need too much memory");
     vec_push(&p->found, v);
 }
 
@@ -82,8 +82,8 @@ static void use_schema(struct parser *p, struct js_value *v)
 static const struct js_value *use_reference(struct parser *p, const struct js_value *ref)
 {
     struct js_value *target =
-        ref->kind == JSON_STRING ? js_references_find(&p->references, ref) : NULL;
-    if (target != NULL)
+        ref->kind == JSON_STRING ? js_references_find(&p->references, ref) : nullptr;
+    if (target != nullptr)
         use_schema(p, target);
     else if (ref->text.size == 0 || ref->text.data[0] == '#')
         refuse(p, ref, "does not name a part of this schema");
@@ -145,7 +145,7 @@ static const struct js_value *read_word(struct parser *p, enum js_shape shape, s
         break;
     case SHAPE_FLAG:
         expect(p, v, js_type_of(v) == JS_BOOLEAN, "must be true or false");
-        return v->kind == JSON_TRUE ? v : NULL;
+        return v->kind == JSON_TRUE ? v : nullptr;
     case SHAPE_ANYTHING:
         break;
     }
@@ -164,7 +164,7 @@ static unsigned read_type(struct parser *p, const struct js_value *v)
 static unsigned read_types(struct parser *p, const struct js_value *v)
 {
     unsigned types = 0;
-    if (v == NULL)
+    if (v == nullptr)
         return JS_ANY;
     if (v->kind != JSON_LIST || v->count == 0)
         return read_type(p, v);
@@ -182,25 +182,25 @@ static struct js_value *written(const struct js_value *schema, enum js_keyword k
 static void modernize(struct parser *p, const struct js_value *v, struct js_value **words)
 {
     int draft = v->scope->draft;
-    if (words[JS_ITEMS] != NULL && words[JS_ITEMS]->kind == JSON_LIST) {
+    if (words[JS_ITEMS] != nullptr && words[JS_ITEMS]->kind == JSON_LIST) {
         expect(p, words[JS_ITEMS], draft < 2020, "belongs into \"prefixItems\" in draft 2020-12");
         words[JS_PREFIX_ITEMS] = words[JS_ITEMS];
         words[JS_ITEMS] = js_member(v, SLICE("additionalItems"));
     }
     for (unsigned side = 0; side < 2; side++) {
         struct js_value *flag = written(v, JS_ABOVE + side);
-        if (flag != NULL && draft > 4) {
+        if (flag != nullptr && draft > 4) {
             expect(p, flag, js_type_of(flag) != JS_BOOLEAN,
                    "must be a number, unless \"$schema\" names draft 4");
-        } else if (flag != NULL && read_word(p, SHAPE_FLAG, flag) != NULL) {
+        } else if (flag != nullptr && read_word(p, SHAPE_FLAG, flag) != nullptr) {
             words[JS_ABOVE + side] = words[JS_MINIMUM + side];
-            words[JS_MINIMUM + side] = NULL;
+            words[JS_MINIMUM + side] = nullptr;
         }
     }
     if (draft > 7)
-        words[JS_DEPENDENCIES] = NULL;
+        words[JS_DEPENDENCIES] = nullptr;
     if (draft > 2019)
-        words[JS_RECURSIVE_REF] = NULL;
+        words[JS_RECURSIVE_REF] = nullptr;
 }
 
 static void read_schema(struct parser *p, struct js_value *v)
@@ -212,14 +212,14 @@ static void read_schema(struct parser *p, struct js_value *v)
     if (v->kind == JSON_LIST)
         words[JS_REQUIRED] = v;
     /* Up to draft 7, nothing counts beside a $ref. */
-    if (v->kind == JSON_MAP && (draft > 7 || words[JS_REF] == NULL)) {
+    if (v->kind == JSON_MAP && (draft > 7 || words[JS_REF] == nullptr)) {
         v->rules->types = read_types(p, js_member(v, SLICE("type")));
         for (enum js_keyword k = 0; k < JS_KEYWORDS_COUNT; k++)
-            words[k] = draft >= JS_KEYWORDS[k].first_draft ? written(v, k) : NULL;
+            words[k] = draft >= JS_KEYWORDS[k].first_draft ? written(v, k) : nullptr;
         modernize(p, v, words);
     }
     for (enum js_keyword k = 0; k < JS_KEYWORDS_COUNT; k++)
-        if (words[k] != NULL)
+        if (words[k] != nullptr)
             v->rules->words[k] = read_word(p, JS_KEYWORDS[k].shape, words[k]);
     if ((words[JS_RECURSIVE_REF] || words[JS_DYNAMIC_REF]) && p->references.has_rival_anchors)
         p->schema->flaw = SLICE("it overrides a dynamic anchor");
@@ -250,7 +250,7 @@ static void read_document(struct parser *p, struct schema_import from, struct js
     arena_init(&scratch, p->arena->limit_bytes);
     document->key = from.name.size > 0 ? from.name : SLICE("");
     const struct json *json = format_json_read(&scratch, from.text, p->why);
-    p->has_failed = json == NULL || !js_value_init(document, p->arena, json, p->why);
+    p->has_failed = json == nullptr || !js_value_init(document, p->arena, json, p->why);
     arena_deinit(&scratch);
     if (p->has_failed) {
         buffer_printf(p->why, "%s", from.name.size > 0 ? ", in the reference " : "");
@@ -258,7 +258,7 @@ static void read_document(struct parser *p, struct schema_import from, struct js
         return;
     }
     const struct js_value *unnamed = js_references_add(&p->references, document);
-    expect(p, unnamed, unnamed == NULL, "has an id that is too long, or needs too much memory");
+    expect(p, unnamed, unnamed == nullptr, "has an id that is too long, or needs too much memory");
 }
 
 const struct js_schema *js_parse(struct arena *arena, const struct schema_source *source,
@@ -286,5 +286,5 @@ const struct js_schema *js_parse(struct arena *arena, const struct schema_source
         why->size = why_size;
         return s;
     }
-    return p.has_failed ? NULL : s;
+    return p.has_failed ? nullptr : s;
 }

@@ -43,14 +43,14 @@ struct js_claim *js_claim_begin(struct js_proof *p, struct slice key, bool *hold
 {
     *holds = false;
     if (!js_spend(p, CLAIM_STEPS + key.size / 2))
-        return NULL;
+        return nullptr;
     struct js_claim *claim = map_find(&p->claims, key);
-    if (claim == NULL)
+    if (claim == nullptr)
         map_put(&p->claims, key, claim = arena_need(&p->arena, sizeof(*claim)));
-    if (claim->state != UNKNOWN && (claim->state != FAILED || p->why == NULL)) {
+    if (claim->state != UNKNOWN && (claim->state != FAILED || p->why == nullptr)) {
         claim->is_used = true;
         *holds = claim->state == BELIEVED;
-        return NULL;
+        return nullptr;
     }
     *claim = (struct js_claim){.state = BELIEVED, .position = p->believed.count};
     vec_push(&p->believed, claim);
@@ -63,7 +63,7 @@ bool js_claim_end(struct js_proof *p, struct js_claim *claim, bool holds)
     p->depth--;
     if (holds)
         return true;
-    claim->state = p->why != NULL ? REPORTED : FAILED;
+    claim->state = p->why != nullptr ? REPORTED : FAILED;
     while (claim->is_used && p->believed.count > claim->position) {
         struct js_claim *later = p->believed.items[--p->believed.count];
         if (later->state == BELIEVED) /* it may rest on this one */
@@ -75,7 +75,7 @@ bool js_claim_end(struct js_proof *p, struct js_claim *claim, bool holds)
 bool js_goes_on(const struct js_proof *p, bool holds)
 {
     return p->steps_left >= 0 &&
-           (holds || (p->why != NULL && p->obstacles_count < SCHEMA_OBSTACLES_MAX));
+           (holds || (p->why != nullptr && p->obstacles_count < SCHEMA_OBSTACLES_MAX));
 }
 
 bool js_obstacle(struct js_proof *p, const struct js_value *place, const char *text, ...)
@@ -104,7 +104,7 @@ bool js_obstacle(struct js_proof *p, const struct js_value *place, const char *t
 
 const struct js_value *js_find(struct js_proof *p, const struct js_value *map, struct slice key)
 {
-    return map != NULL && js_spend(p, 4 + key.size / 16) ? js_member(map, key) : NULL;
+    return map != nullptr && js_spend(p, 4 + key.size / 16) ? js_member(map, key) : nullptr;
 }
 
 bool js_has(struct js_proof *p, const struct js_value *list, const struct js_value *item)
@@ -119,13 +119,13 @@ enum js_answer js_matches(struct js_proof *p, struct slice pattern, struct slice
     if (!js_spend(p, 1 + pattern.size))
         return JS_MAYBE;
     struct regex **re = map_find(&p->patterns, pattern);
-    if (re == NULL) {
+    if (re == nullptr) {
         map_put(&p->patterns, pattern, re = arena_need(&p->arena, sizeof(*re)));
-        if (!js_spend(p, PATTERN_STEPS) || regex_new(REGEX_RULE, pattern, re, NULL) < 0)
+        if (!js_spend(p, PATTERN_STEPS) || regex_new(REGEX_RULE, pattern, re, nullptr) < 0)
             return JS_MAYBE;
     }
     /* The limit holds for each start in the text, and one try may read all of the text. */
-    for (uint32_t tries = 16; *re != NULL && tries <= MATCH_TRIES_MAX; tries *= 16) {
+    for (uint32_t tries = 16; *re != nullptr && tries <= MATCH_TRIES_MAX; tries *= 16) {
         if (!js_spend(p, tries / 4 * (text.size + 1) * (text.size / 64 + 1)))
             break;
         int found = regex_search(*re, text, tries);

@@ -53,7 +53,7 @@ bool js_has(struct js_proof *p, const struct js_value *list, const struct js_val
 enum js_answer js_matches(struct js_proof *p, struct slice pattern, struct slice text);
 
 #define JS_FOR_EACH(link, p, first)                                                                \
-    for (const struct js_link *link = (first); link != NULL && js_spend(p, 1); link = link->next)
+    for (const struct js_link *link = (first); link != nullptr && js_spend(p, 1); link = link->next)
 
 /* --- compare.c. A schema that is NULL accepts everything. --- */
 

@@ -10,7 +10,7 @@
 
 static size_t find_any(struct slice s, size_t from, const char *stops)
 {
-    while (from < s.size && memchr(stops, s.data[from], strlen(stops)) == NULL)
+    while (from < s.size && memchr(stops, s.data[from], strlen(stops)) == nullptr)
         from++;
     return from;
 }
@@ -73,7 +73,7 @@ static void uri_resolve(struct slice base, struct slice uri, struct buffer *out)
 static struct slice text_at(const struct js_value *map, const char *key)
 {
     const struct js_value *v = js_member(map, slice_from_text(key));
-    return v != NULL && v->kind == JSON_STRING ? v->text : SLICE("");
+    return v != nullptr && v->kind == JSON_STRING ? v->text : SLICE("");
 }
 
 static int draft_of(const struct js_value *v, int inherited)
@@ -85,7 +85,7 @@ static int draft_of(const struct js_value *v, int inherited)
                   {"/draft-07/", 7}, {"/2019-09/", 2019}, {"/2020-12/", 2020}};
     struct slice uri = text_at(v, "$schema");
     FOR_EACH (d, DRAFTS, ARRAY_COUNT(DRAFTS))
-        if (memmem(uri.data, uri.size, d->mark, strlen(d->mark)) != NULL)
+        if (memmem(uri.data, uri.size, d->mark, strlen(d->mark)) != nullptr)
             return d->draft;
     return inherited;
 }
@@ -93,7 +93,7 @@ static int draft_of(const struct js_value *v, int inherited)
 /* Generated schemas often repeat an id that nothing refers to. */
 static void put_first(struct map *m, struct slice key, struct js_value *v)
 {
-    if (map_find(m, key) == NULL)
+    if (map_find(m, key) == nullptr)
         map_put(m, key, v);
 }
 
@@ -102,8 +102,8 @@ static const struct js_scope *scope_new(struct js_references *r, const struct js
 {
     struct buffer uri = {0};
     uri_resolve(outer->uri, id, &uri);
-    struct js_scope *s = uri.size <= URI_BYTES_MAX ? arena_alloc(r->arena, sizeof(*s)) : NULL;
-    if (s != NULL) {
+    struct js_scope *s = uri.size <= URI_BYTES_MAX ? arena_alloc(r->arena, sizeof(*s)) : nullptr;
+    if (s != nullptr) {
         *s = (struct js_scope){arena_copy(r->arena, buffer_slice(&uri)), root, outer->document,
                                draft_of(root, outer->draft)};
         put_first(&r->uris, s->uri, root);
@@ -128,8 +128,8 @@ static void add_anchors(struct js_references *r, struct js_value *v, struct slic
     FOR_EACH (name, names, ARRAY_COUNT(names))
         if (name->size > 0)
             put_first(&r->anchors, anchor_key(v->scope->root, *name, &key), v);
-    if (dynamic.size > 0 || js_member(v, SLICE("$recursiveAnchor")) != NULL)
-        r->has_rival_anchors |= map_put(&r->dynamic_names, dynamic, v) != NULL;
+    if (dynamic.size > 0 || js_member(v, SLICE("$recursiveAnchor")) != nullptr)
+        r->has_rival_anchors |= map_put(&r->dynamic_names, dynamic, v) != nullptr;
     buffer_deinit(&key);
 }
 
@@ -156,33 +156,34 @@ static const struct js_value *add(struct js_references *r, struct js_value *v,
     v->scope = scope;
     if (content == KEYWORDS && v->kind == JSON_MAP) {
         int draft = draft_of(v, scope->draft);
-        bool is_hidden = draft <= 7 && v->parent != NULL && js_member(v, SLICE("$ref")) != NULL;
+        bool is_hidden =
+            draft <= 7 && v->parent != nullptr && js_member(v, SLICE("$ref")) != nullptr;
         struct slice fragment = is_hidden ? SLICE("") : text_at(v, draft <= 4 ? "id" : "$id");
         struct slice id = take_until(&fragment, "#");
-        if (id.size > 0 && (v->scope = scope_new(r, scope, v, id)) == NULL)
+        if (id.size > 0 && (v->scope = scope_new(r, scope, v, id)) == nullptr)
             return v;
         add_anchors(r, v, fragment);
     }
     FOR_EACH (item, v->items, v->count) {
         enum content inner = content == KEYWORDS ? content_of(item->key) : KEYWORDS;
         const struct js_value *wrong = add(r, item, v->scope, content == DATA ? DATA : inner);
-        if (wrong != NULL)
+        if (wrong != nullptr)
             return wrong;
     }
-    return NULL;
+    return nullptr;
 }
 
 const struct js_value *js_references_add(struct js_references *r, struct js_value *document)
 {
     struct js_scope outer = {.uri = SLICE(""), .draft = DEFAULT_DRAFT};
     struct slice rest = document->key, name = take_until(&rest, "#");
-    if (r->first != NULL)
+    if (r->first != nullptr)
         outer = *r->first;
     outer.document = document;
     put_first(&r->names, name, document);
     const struct js_scope *scope = scope_new(r, &outer, document, name);
-    const struct js_value *wrong = scope != NULL ? add(r, document, scope, KEYWORDS) : document;
-    if (r->first == NULL)
+    const struct js_value *wrong = scope != nullptr ? add(r, document, scope, KEYWORDS) : document;
+    if (r->first == nullptr)
         r->first = document->scope;
     return wrong;
 }
@@ -203,7 +204,7 @@ static struct slice unescape(struct slice step, struct buffer *out)
     for (const uint8_t *at = step.data, *end = at + step.size; at < end; at++) {
         uint8_t c = *at;
         if (c == '%' && end - at > 2 && isxdigit(at[1]) && isxdigit(at[2])) {
-            c = (uint8_t)strtoul((char[]){(char)at[1], (char)at[2], 0}, NULL, 16);
+            c = (uint8_t)strtoul((char[]){(char)at[1], (char)at[2], 0}, nullptr, 16);
             at += 2;
         } else if (c == '~' && end - at > 1 && (at[1] == '0' || at[1] == '1')) {
             c = *++at == '0' ? '~' : '/';
@@ -218,7 +219,7 @@ static struct js_value *follow(const struct js_references *r, struct js_value *v
 {
     if (fragment.size > 0 && fragment.data[0] != '/')
         return map_find(&r->anchors, anchor_key(v, fragment, scratch));
-    for (size_t at = 1; v != NULL && at <= fragment.size;) {
+    for (size_t at = 1; v != nullptr && at <= fragment.size;) {
         struct slice step = slice_of(fragment.data + at, find_any(fragment, at, "/") - at);
         int64_t index;
         at += step.size + 1;
@@ -235,13 +236,13 @@ struct js_value *js_references_find(const struct js_references *r, const struct 
     struct buffer scratch = {0};
     struct slice fragment = ref->text, uri = take_until(&fragment, "#");
     struct js_value *root = uri.size == 0 ? ref->scope->root : map_find(&r->names, uri);
-    if (root == NULL) {
+    if (root == nullptr) {
         uri_resolve(ref->scope->uri, uri, &scratch);
         root = map_find(&r->uris, buffer_slice(&scratch));
     }
     struct js_value *target = follow(r, root, fragment, &scratch);
     /* Some generators give each property an id, and still mean the document by "#". */
-    if (target == NULL && uri.size == 0)
+    if (target == nullptr && uri.size == 0)
         target = follow(r, ref->scope->document, fragment, &scratch);
     buffer_deinit(&scratch);
     return target;

@@ -80,5 +80,5 @@ static inline const struct js_value *js_schemas(const struct js_value *schema, e
 static inline uint32_t js_schemas_count(const struct js_value *schema, enum js_keyword k)
 {
     const struct js_value *word = js_word(schema, k);
-    return JS_KEYWORDS[k].shape <= SHAPE_SCHEMA ? word != NULL : js_count(word);
+    return JS_KEYWORDS[k].shape <= SHAPE_SCHEMA ? word != nullptr : js_count(word);
 }

@@ -16,7 +16,7 @@ static bool same_item(struct js_proof *p, enum js_shape shape, const struct js_v
 static bool same_word(struct js_proof *p, enum js_shape shape, const struct js_value *a,
                       const struct js_value *b)
 {
-    if (a == NULL || b == NULL)
+    if (a == nullptr || b == nullptr)
         return a == b;
     if (shape <= SHAPE_SCHEMA)
         return js_same(p, a, b);
@@ -41,12 +41,12 @@ bool js_same(struct js_proof *p, const struct js_value *a, const struct js_value
 {
     bool same = js_spend(p, 4) && a->rules->types == b->rules->types, is_leaf = true;
     for (enum js_keyword k = 0; same && k < JS_KEYWORDS_COUNT; k++) {
-        same = (js_word(a, k) == NULL) == (js_word(b, k) == NULL);
-        is_leaf = is_leaf && (js_word(a, k) == NULL || JS_KEYWORDS[k].shape > SHAPE_VALUES);
+        same = (js_word(a, k) == nullptr) == (js_word(b, k) == nullptr);
+        is_leaf = is_leaf && (js_word(a, k) == nullptr || JS_KEYWORDS[k].shape > SHAPE_VALUES);
     }
     if (!same || is_leaf)
         return same && same_words(p, a, b, 0, JS_KEYWORDS_COUNT - 1);
-    const struct js_value *key[] = {NULL, a, b}; /* the other claims begin with a schema */
+    const struct js_value *key[] = {nullptr, a, b}; /* the other claims begin with a schema */
     struct js_claim *claim = js_claim_begin(p, MAP_KEY(key), &same);
     return claim ? js_claim_end(p, claim, same_words(p, a, b, 0, JS_KEYWORDS_COUNT - 1)) : same;
 }

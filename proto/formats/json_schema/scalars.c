@@ -46,7 +46,7 @@ static bool is_within_bounds(struct js_proof *p, const struct js_value *schema,
         count += (v->text.data[i] & 0xc0) != 0x80;
     FOR_EACH (b, BOUNDS, ARRAY_COUNT(BOUNDS)) {
         const struct js_value *limit = js_word(schema, b->keyword);
-        if (limit == NULL || !(b->types & js_type_of(v)))
+        if (limit == nullptr || !(b->types & js_type_of(v)))
             continue;
         snprintf(digits, sizeof(digits), "%zu", count);
         struct slice number = v->kind == JSON_NUMBER ? v->text : slice_from_text(digits);
@@ -61,17 +61,17 @@ static enum js_answer accepts_alone(struct js_proof *p, const struct js_value *s
 {
     const struct js_value *const *words = schema->rules->words;
     if (!(schema->rules->types & js_type_of(v)) || !is_within_bounds(p, schema, v) ||
-        (words[JS_ENUM] != NULL && !js_has(p, words[JS_ENUM], v)))
+        (words[JS_ENUM] != nullptr && !js_has(p, words[JS_ENUM], v)))
         return JS_NO;
-    if (words[JS_CONST] != NULL && js_spend(p, words[JS_CONST]->size_bytes / 4) &&
+    if (words[JS_CONST] != nullptr && js_spend(p, words[JS_CONST]->size_bytes / 4) &&
         js_value_compare(words[JS_CONST], v) != 0)
         return JS_NO;
-    if (v->kind == JSON_NUMBER && words[JS_MULTIPLE_OF] != NULL)
+    if (v->kind == JSON_NUMBER && words[JS_MULTIPLE_OF] != nullptr)
         return is_multiple(p, v->text, words[JS_MULTIPLE_OF]->text);
-    if (v->kind == JSON_STRING && words[JS_PATTERN] != NULL)
+    if (v->kind == JSON_STRING && words[JS_PATTERN] != nullptr)
         return js_matches(p, words[JS_PATTERN]->text, v->text);
     for (enum js_keyword k = JS_DEPENDENCIES; v->kind >= JSON_LIST && k < JS_KEYWORDS_COUNT; k++)
-        if (words[k] != NULL && (k <= JS_DEPENDENT_REQUIRED || k >= JS_UNIQUE_ITEMS))
+        if (words[k] != nullptr && (k <= JS_DEPENDENT_REQUIRED || k >= JS_UNIQUE_ITEMS))
             return JS_MAYBE;
     return JS_YES;
 }
@@ -92,17 +92,17 @@ static enum js_answer accepts_by(struct js_proof *p, const struct js_value *sche
 enum js_answer js_accepts(struct js_proof *p, const struct js_value *schema,
                           const struct js_value *v)
 {
-    if (schema == NULL)
+    if (schema == nullptr)
         return JS_YES;
     if (!js_spend(p, 4 + v->size_bytes / 4))
         return JS_MAYBE;
     enum js_answer answer = accepts_alone(p, schema, v);
     for (enum js_keyword k = 0; k <= JS_ONE_OF && answer != JS_NO; k++)
-        if (js_word(schema, k) != NULL)
+        if (js_word(schema, k) != nullptr)
             answer = both(answer, accepts_by(p, schema, k, v));
-    if (js_word(schema, JS_NOT) != NULL)
+    if (js_word(schema, JS_NOT) != nullptr)
         answer = both(answer, JS_YES - js_accepts(p, js_word(schema, JS_NOT), v));
-    if (js_word(schema, JS_IF) == NULL)
+    if (js_word(schema, JS_IF) == nullptr)
         return answer;
     enum js_answer test = js_accepts(p, js_word(schema, JS_IF), v);
     const struct js_value *next = js_word(schema, test == JS_YES ? JS_THEN : JS_ELSE);
@@ -127,9 +127,9 @@ bool js_values_of(struct js_proof *p, struct js_facts w, const struct js_value *
     JS_FOR_EACH (part, p, w.parts) {
         const struct js_value *one = js_word(part->schema, JS_CONST);
         const struct js_value *list = js_word(part->schema, JS_ENUM);
-        *values = one != NULL ? one : js_items(list);
-        *count = one != NULL ? 1 : js_count(list);
-        if (one != NULL || list != NULL)
+        *values = one != nullptr ? one : js_items(list);
+        *count = one != nullptr ? 1 : js_count(list);
+        if (one != nullptr || list != nullptr)
             return true;
     }
     *values = WORDS;
@@ -148,7 +148,7 @@ static bool keeps(struct js_proof *p, struct js_facts w, const struct bound *b,
     JS_FOR_EACH (part, p, w.parts) {
         FOR_EACH (own, BOUNDS, ARRAY_COUNT(BOUNDS)) {
             const struct js_value *number = js_word(part->schema, own->keyword);
-            if (number != NULL && own->types == b->types && own->side == b->side &&
+            if (number != nullptr && own->types == b->types && own->side == b->side &&
                 margin(p, b, limit, number->text) >= (b->is_exclusive && !own->is_exclusive))
                 return true;
         }
@@ -162,7 +162,7 @@ unsigned js_types_apart(struct js_proof *p, const struct js_value *schema, struc
     FOR_EACH (b, BOUNDS, ARRAY_COUNT(BOUNDS)) {
         const struct js_value *limit = js_word(schema, b->keyword);
         struct bound opposite = {b->keyword, b->types, -b->side, !b->is_exclusive};
-        if (limit != NULL && keeps(p, w, &opposite, limit))
+        if (limit != nullptr && keeps(p, w, &opposite, limit))
             types |= b->types;
     }
     return types;
@@ -172,7 +172,7 @@ static bool keeps_factor(struct js_proof *p, struct js_facts w, struct slice fac
 {
     JS_FOR_EACH (part, p, w.parts) {
         const struct js_value *own = js_word(part->schema, JS_MULTIPLE_OF);
-        if (own != NULL && is_multiple(p, own->text, factor) == JS_YES)
+        if (own != nullptr && is_multiple(p, own->text, factor) == JS_YES)
             return true;
     }
     return !(w.types & JS_FRACTION) && is_multiple(p, SLICE("1"), factor) == JS_YES;
@@ -185,25 +185,25 @@ bool js_covers_limits(struct js_proof *p, const struct js_value *reader, struct 
     bool holds = true;
     FOR_EACH (b, BOUNDS, ARRAY_COUNT(BOUNDS)) {
         const struct js_value *limit = js_word(reader, b->keyword);
-        if (limit != NULL && (w.types & b->types) && !keeps(p, w, b, limit))
+        if (limit != nullptr && (w.types & b->types) && !keeps(p, w, b, limit))
             holds = js_obstacle(p, reader,
                                 "the reader's %s is %v, but the writer allows %s. Keep the "
                                 "limit as it was",
                                 JS_KEYWORDS[b->keyword].name, limit, b->side > 0 ? "less" : "more");
     }
-    if (factor != NULL && (w.types & JS_NUMBER) && !keeps_factor(p, w, factor->text))
+    if (factor != nullptr && (w.types & JS_NUMBER) && !keeps_factor(p, w, factor->text))
         holds = js_obstacle(p, factor,
                             "the reader needs multiples of %v, but the writer allows other "
                             "numbers. Keep it as it was",
                             factor);
-    if (pattern != NULL && (w.types & JS_STRING) &&
+    if (pattern != nullptr && (w.types & JS_STRING) &&
         !js_shares(p, reader, w, JS_PATTERN, JS_PATTERN))
         holds = js_obstacle(p, pattern,
                             "the writer lacks the reader's pattern %v, and different patterns "
                             "cannot be compared. Keep it as it was, or put both into an anyOf",
                             pattern);
     for (enum js_keyword k = JS_CONST; k <= JS_ENUM; k++)
-        if (js_word(reader, k) != NULL && !js_shares(p, reader, w, k, k))
+        if (js_word(reader, k) != nullptr && !js_shares(p, reader, w, k, k))
             holds = js_obstacle(p, reader,
                                 "the reader accepts only %v, but the writer allows other values. "
                                 "Keep the %s as it was",

@@ -21,11 +21,11 @@ static bool init_items(struct js_value *v, struct arena *arena, const struct jso
 {
     v->items = arena_alloc_array(arena, json_count(from), sizeof(*v->items));
     v->sorted = arena_alloc_array(arena, json_count(from), sizeof(*v->sorted));
-    if (v->items == NULL || v->sorted == NULL) {
+    if (v->items == nullptr || v->sorted == nullptr) {
         buffer_printf(why, "the schema needs more than %zu bytes of memory", arena->limit_bytes);
         return false;
     }
-    for (const struct json *item = from->first; item != NULL; item = item->next) {
+    for (const struct json *item = from->first; item != nullptr; item = item->next) {
         struct js_value *to = &v->items[v->count];
         v->sorted[v->count++] = to;
         *to = (struct js_value){.parent = v, .key = arena_copy(arena, item->key)};
@@ -48,7 +48,7 @@ bool js_value_init(struct js_value *v, struct arena *arena, const struct json *f
         buffer_printf(why, ": a number may have %d digits, and its exponent 9", NUMBER_BYTES_MAX);
         return false;
     }
-    return from->first == NULL || init_items(v, arena, from, why);
+    return from->first == nullptr || init_items(v, arena, from, why);
 }
 
 int js_value_compare(const struct js_value *a, const struct js_value *b)
@@ -72,16 +72,16 @@ int js_value_compare(const struct js_value *a, const struct js_value *b)
 struct js_value *js_member(const struct js_value *map, struct slice key)
 {
     if (js_count(map) == 0 || map->kind != JSON_MAP)
-        return NULL;
+        return nullptr;
     const struct js_value *wanted = &(struct js_value){.key = key};
     struct js_value **found = bsearch(&wanted, map->sorted, map->count, sizeof(wanted), by_key);
-    return found != NULL ? *found : NULL;
+    return found != nullptr ? *found : nullptr;
 }
 
 bool js_list_has(const struct js_value *list, const struct js_value *item)
 {
     return js_count(list) > 0 && list->kind == JSON_LIST &&
-           bsearch(&item, list->sorted, list->count, sizeof(item), by_value) != NULL;
+           bsearch(&item, list->sorted, list->count, sizeof(item), by_value) != nullptr;
 }
 
 void js_value_print(const struct js_value *v, bool sort_keys, struct buffer *out)
@@ -121,7 +121,7 @@ void js_value_show(const struct js_value *v, struct buffer *out)
 
 void js_place_show(const struct js_value *v, struct buffer *out)
 {
-    if (v->parent == NULL) {
+    if (v->parent == nullptr) {
         js_text_show(v->key, out);
         buffer_printf(out, "#");
         return;

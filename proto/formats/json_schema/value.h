@@ -35,12 +35,12 @@ void js_place_show(const struct js_value *v, struct buffer *out);
 
 static inline uint32_t js_count(const struct js_value *v)
 {
-    return v != NULL ? v->count : 0;
+    return v != nullptr ? v->count : 0;
 }
 
 static inline struct js_value *js_items(const struct js_value *v)
 {
-    return v != NULL ? v->items : NULL;
+    return v != nullptr ? v->items : nullptr;
 }
 
 static inline struct js_value js_string(struct slice text)

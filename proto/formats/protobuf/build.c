@@ -10,7 +10,7 @@ void pb_fail(struct pb_build *b, struct pb_place place, const char *fmt, ...)
     if (b->failed)
         return;
     b->failed = true;
-    if (b->file != NULL && !slice_is_null(b->file->path)) {
+    if (b->file != nullptr && !slice_is_null(b->file->path)) {
         text_show(b->why, b->file->path, false);
         buffer_printf(b->why, place.line > 0 ? ", " : ": ");
     }
@@ -67,7 +67,7 @@ void *pb_decl_new(struct pb_build *b, size_t size, enum pb_kind kind, struct pb_
 
 struct pb_options *pb_options_of(struct pb_build *b, struct pb_decl *decl)
 {
-    if (decl->options == NULL)
+    if (decl->options == nullptr)
         decl->options = pb_new(b, sizeof(*decl->options));
     return decl->options;
 }

@@ -34,7 +34,7 @@ static bool check_group(struct pb_check *c, const struct pb_message *m, int32_t 
 {
     static const struct pb_message UNKNOWN;
     const struct pb_field *f = pb_field_find(m, number);
-    if (f != NULL && f->type == PB_GROUP)
+    if (f != nullptr && f->type == PB_GROUP)
         return check_fields(c, f->target.message, rest, number, depth + 1);
     return check_fields(c, &UNKNOWN, rest, number, depth + 1) || refuse(c, m, f, c->reason);
 }
@@ -54,14 +54,14 @@ static bool check_fields(struct pb_check *c, const struct pb_message *m, struct 
                          int32_t group, int depth)
 {
     if (depth > SCHEMA_DEPTH_MAX)
-        return refuse(c, m, NULL, NULL);
+        return refuse(c, m, nullptr, nullptr);
     uint64_t seen[PB_REQUIRED_MAX / 64];
     for (size_t i = 0; i * 64 < m->required.count; i++)
         seen[i] = 0;
     while (bytes->size > 0 || group != 0) {
         struct pb_item item;
         if (!pb_take_tag(bytes, &item) || (item.wire == PB_WIRE_GROUP_END && item.number != group))
-            return refuse(c, m, NULL, "has no valid tag where a field should begin");
+            return refuse(c, m, nullptr, "has no valid tag where a field should begin");
         if (item.wire == PB_WIRE_GROUP_END)
             break;
         const struct pb_field *f = pb_field_find(m, item.number);
@@ -69,7 +69,7 @@ static bool check_fields(struct pb_check *c, const struct pb_message *m, struct 
             return false;
         if (item.wire != PB_WIRE_GROUP && !pb_take_value(bytes, &item))
             return refuse(c, m, f, "is cut off");
-        if (f == NULL)
+        if (f == nullptr)
             c->saw_unknown = true;
         else if (!check_value(c, m, f, item, depth))
             return false;
@@ -90,9 +90,9 @@ bool pb_check(struct pb_check *c, const struct pb_message *m, struct slice bytes
 void pb_check_explain(const struct pb_check *c, struct buffer *why)
 {
     const struct pb_field *f = c->field;
-    if (c->reason == NULL)
+    if (c->reason == nullptr)
         buffer_printf(why, "the record is nested deeper than %d levels", SCHEMA_DEPTH_MAX);
-    else if (f == NULL)
+    else if (f == nullptr)
         buffer_printf(why, "%.*s: the message %s", SLICE_ARG(c->message->decl.full_name),
                       c->reason);
     else

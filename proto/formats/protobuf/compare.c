@@ -39,7 +39,7 @@ static void refuse(struct comparison *c, const struct pb_decl *at, const char *f
 
 static void enqueue(struct comparison *c, struct pair p)
 {
-    if (map_put(&c->queued, MAP_KEY(p), c) == NULL)
+    if (map_put(&c->queued, MAP_KEY(p), c) == nullptr)
         vec_push(&c->queue, p);
 }
 
@@ -56,7 +56,7 @@ static bool type_reads(struct comparison *c, const struct pb_field *r, const str
     if (PB_TYPES[r->type].family != PB_TYPES[w->type].family || pb_is_map(r) != pb_is_map(w))
         return false;
     const struct pb_message *rm = r->target.message, *wm = w->target.message;
-    if (wm == NULL)
+    if (wm == nullptr)
         return true;
     if (wm->is_map_entry)
         return type_reads(c, rm->by_number.items[0], wm->by_number.items[0]) &&
@@ -93,7 +93,7 @@ static void compare_required(struct comparison *c, const struct pb_message *m,
 {
     PB_FOR_EACH (f, m->required) {
         const struct pb_field *same = pb_field_find(other, f->number);
-        if (same == NULL || same->label != PB_REQUIRED)
+        if (same == nullptr || same->label != PB_REQUIRED)
             refuse(
                 c, &f->decl,
                 "only the %s requires field %d; keep required fields, and make new ones optional",
@@ -105,10 +105,10 @@ static void compare_required(struct comparison *c, const struct pb_message *m,
 static void compare_joined(struct comparison *c, const struct pb_oneof *oneof,
                            const struct pb_message *writer)
 {
-    const struct pb_field *first = NULL;
+    const struct pb_field *first = nullptr;
     PB_FOR_EACH (r, oneof->fields) {
         const struct pb_field *w = pb_field_find(writer, r->number);
-        if (w != NULL && first != NULL && (w->oneof == NULL || w->oneof != first->oneof)) {
+        if (w != nullptr && first != nullptr && (w->oneof == nullptr || w->oneof != first->oneof)) {
             refuse(c, &oneof->decl,
                    "the writer may set both %.*s and %.*s, but the reader's oneof keeps only one; "
                    "give the members of the oneof new numbers",
@@ -131,7 +131,7 @@ static void compare_oneofs(struct comparison *c, const struct pb_message *reader
         const struct pb_oneof *same = map_find(&by_name, oneof->decl.name);
         PB_FOR_EACH (w, oneof->fields) {
             const struct pb_field *r = pb_field_find(reader, w->number);
-            if (same != NULL && (r == NULL || r->oneof != same))
+            if (same != nullptr && (r == nullptr || r->oneof != same))
                 refuse(c, &w->decl,
                        "the reader's oneof %.*s lacks the writer's field %d, and would look unset; "
                        "both need that member",
@@ -147,7 +147,7 @@ static void compare_messages(struct comparison *c, const struct pb_message *read
     PB_FOR_EACH (w, writer->by_number) {
         const struct pb_field *r = pb_field_find(reader, w->number);
         char texts[2][TYPE_TEXT_SIZE];
-        if (r != NULL && !(type_reads(c, r, w) && count_reads(r, w)))
+        if (r != nullptr && !(type_reads(c, r, w) && count_reads(r, w)))
             refuse(c, &r->decl,
                    "the reader's %s cannot read the writer's %s in field %d; keep the type, or "
                    "use a new number",
@@ -173,7 +173,7 @@ bool pb_reads(const void *reader, const void *writer, size_t *steps, struct buff
         if (m->decl.file != w->file || m->is_map_entry || m->implied)
             continue;
         const struct pb_message *same = pb_message_find(r, m->decl.full_name);
-        if (same != NULL && same->decl.file == r->file)
+        if (same != nullptr && same->decl.file == r->file)
             enqueue(&c, (struct pair){same, m});
         else
             refuse(&c, &m->decl,

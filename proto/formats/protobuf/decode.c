@@ -45,7 +45,7 @@ static void show_base64(struct buffer *json, struct slice bytes)
 static void show_enum(struct buffer *json, const struct pb_enum *e, int32_t number)
 {
     const struct pb_constant *c = pb_constant_find(e, number);
-    if (c == NULL)
+    if (c == nullptr)
         json_number(json, number);
     else
         json_text(json, e->is_null ? SLICE_NULL : c->decl.name);
@@ -54,7 +54,7 @@ static void show_enum(struct buffer *json, const struct pb_enum *e, int32_t numb
 static void show_value(struct decoder *d, const struct pb_field *f, struct pb_item item,
                        struct pb_span parts)
 {
-    if (f->target.message != NULL)
+    if (f->target.message != nullptr)
         show_message(d, f->target.message, parts);
     else if (f->type == PB_STRING)
         (f->needs_utf8 ? json_text : json_bytes)(d->json, limited(item));
@@ -185,7 +185,7 @@ static void show_fields(struct decoder *d, const struct pb_message *m, struct pb
             number = always.items[i++]->number;
         const struct pb_field *f = pb_field_find(m, number);
         struct pb_span run = pb_take_run(&d->stack, &rest, number);
-        if (f == NULL) {
+        if (f == nullptr) {
             show_unknown(d, number, run);
         } else {
             json_key_slice(d->json, pb_field_key(f));
@@ -199,12 +199,12 @@ static bool show_any(struct decoder *d, struct pb_span items)
     struct slice url = limited(pb_last(&d->stack, pb_take_run(&d->stack, &items, 1)));
     struct slice bytes = pb_item_bytes(pb_last(&d->stack, items));
     const struct pb_message *m = pb_any_type(d->schema, url);
-    if (m == NULL || !utf8_is_valid(url) || !pb_check(&(struct pb_check){0}, m, bytes, d->depth))
+    if (m == nullptr || !utf8_is_valid(url) || !pb_check(&(struct pb_check){0}, m, bytes, d->depth))
         return false;
     struct pb_span whole = pb_stack_push(&d->stack, bytes);
     json_open(d->json, '{');
     json_key_text(d->json, "@type", url);
-    if (m->known != NULL) {
+    if (m->known != nullptr) {
         json_key(d->json, "value");
         show_message(d, m, whole);
     } else {
@@ -259,12 +259,12 @@ static bool has_shown_keys(const struct decoder *d, const struct pb_message *oth
                            const struct pb_message *m, struct pb_span items)
 {
     PB_FOR_EACH (f, m->without_presence)
-        if (pb_field_named(other, pb_field_key(f)) == NULL)
+        if (pb_field_named(other, pb_field_key(f)) == nullptr)
             return false;
     for (size_t i = items.first; i < items.end;) {
         int32_t number = d->stack.all.items[i].number;
         const struct pb_field *f = pb_field_find(m, number);
-        if (f != NULL && pb_field_named(other, pb_field_key(f)) == NULL)
+        if (f != nullptr && pb_field_named(other, pb_field_key(f)) == nullptr)
             return false;
         while (i < items.end && d->stack.all.items[i].number == number)
             i++;
@@ -278,7 +278,7 @@ static bool needs_type(const struct decoder *d, const struct pb_message *m, stru
 {
     const struct pb_file *file = d->schema->file;
     size_t steps = 0;
-    if (m->known != NULL || d->depth > 1 || m == file->top.by_index[0].items[0])
+    if (m->known != nullptr || d->depth > 1 || m == file->top.by_index[0].items[0])
         return false;
     PB_FOR_EACH (other, d->schema->messages) {
         if (other == m || other->decl.file != file || other->is_map_entry)
@@ -294,8 +294,8 @@ static void show_message(struct decoder *d, const struct pb_message *m, struct p
 {
     struct pb_span items = pb_gather(&d->stack, m, parts);
     d->depth++;
-    if (m->known == NULL || !show_known(d, m, items)) {
-        bool is_wrapped = m->known != NULL && pb_takes_any_object(m->known);
+    if (m->known == nullptr || !show_known(d, m, items)) {
+        bool is_wrapped = m->known != nullptr && pb_takes_any_object(m->known);
         json_open(d->json, '{');
         if (is_wrapped)
             buffer_printf(d->json, "\"@" SLICE_FMT "\":{", SLICE_ARG(m->decl.full_name));
@@ -314,13 +314,13 @@ bool pb_decode(const void *parsed, struct schema_record record, struct buffer *j
 {
     const struct pb_message *m = pb_indexes_read(parsed, &record, why);
     struct pb_check check = {0};
-    if (m == NULL)
+    if (m == nullptr)
         return false;
     if (!pb_check(&check, m, record.body, 0)) {
         pb_check_explain(&check, why);
         return false;
     }
-    if (json == NULL)
+    if (json == nullptr)
         return true;
     struct decoder d = {.schema = parsed, .json = json};
     show_message(&d, m, pb_stack_push(&d.stack, record.body));

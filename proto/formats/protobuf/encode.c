@@ -25,7 +25,7 @@ static bool put_message(struct encoder *e, const struct pb_message *m, const str
 static bool path_find(const struct json *at, const struct json *target, struct buffer *out)
 {
     size_t size = out->size, i = 0;
-    for (const struct json *part = at->first; part != NULL && at != target; part = part->next) {
+    for (const struct json *part = at->first; part != nullptr && at != target; part = part->next) {
         if (at->kind == JSON_LIST)
             buffer_printf(out, "[%zu]", i++);
         else
@@ -69,12 +69,12 @@ static bool integer_read(enum pb_type type, const struct json *value, uint64_t *
 /* In proto3 an enum takes numbers that it has no name for. */
 static bool enum_read(const struct pb_enum *e, const struct json *value, uint64_t *bits)
 {
-    const struct pb_constant *c = has_text(value) ? pb_constant_named(e, value->text) : NULL;
-    *bits = c != NULL ? (uint64_t)c->number : 0;
-    if (c != NULL || (e->is_null && value->kind == JSON_NULL))
+    const struct pb_constant *c = has_text(value) ? pb_constant_named(e, value->text) : nullptr;
+    *bits = c != nullptr ? (uint64_t)c->number : 0;
+    if (c != nullptr || (e->is_null && value->kind == JSON_NULL))
         return true;
     return integer_read(PB_ENUM, value, bits) &&
-           (e->decl.file->is_proto3 || pb_constant_find(e, (int32_t)*bits) != NULL);
+           (e->decl.file->is_proto3 || pb_constant_find(e, (int32_t)*bits) != nullptr);
 }
 
 static bool bytes_read(struct encoder *e, const struct pb_field *f, const struct json *value,
@@ -83,7 +83,7 @@ static bool bytes_read(struct encoder *e, const struct pb_field *f, const struct
     bool is_wrapped = !f->needs_utf8 && value->kind == JSON_MAP && json_count(value) == 1;
     const struct json *text = is_wrapped ? json_get(value, "base64") : value;
     bool is_base64 = is_wrapped || f->type == PB_BYTES;
-    if (text == NULL || text->kind != JSON_STRING ||
+    if (text == nullptr || text->kind != JSON_STRING ||
         (is_base64 && !base64_decode(text->text, &e->bytes)))
         return false;
     item->data = is_base64 ? e->bytes.data : text->text.data;
@@ -130,7 +130,7 @@ static bool refuse_scalar(struct encoder *e, const struct pb_field *f, const str
 static bool put_value(struct encoder *e, const struct pb_field *f, const struct json *value,
                       bool also_zero)
 {
-    if (f->target.message != NULL) {
+    if (f->target.message != nullptr) {
         struct pb_opened opened = pb_open(e->out, f->number, f->wire);
         bool valid = put_message(e, f->target.message, value);
         pb_close(e->out, opened);
@@ -174,9 +174,9 @@ static bool put_field(struct encoder *e, const struct pb_field *f, const struct 
     if (value->kind != (has_keys ? JSON_MAP : JSON_LIST))
         return refuse(e, value, "expected %s", has_keys ? "an object" : "a list");
     struct pb_opened packed = {0};
-    if (f->packed && value->first != NULL)
+    if (f->packed && value->first != nullptr)
         packed = pb_open(e->out, f->number, PB_WIRE_SIZED);
-    for (const struct json *part = value->first; part != NULL; part = part->next)
+    for (const struct json *part = value->first; part != nullptr; part = part->next)
         if (!(has_keys ? put_entry(e, f, part) : put_value(e, f, part, true)))
             return false;
     if (packed.number != 0)
@@ -198,8 +198,8 @@ ORDER_BY(by_number, struct member, field->number)
 /* Elsewhere null means that the field is not set. */
 static bool takes_null(const struct pb_field *f)
 {
-    const struct pb_known *known = f->type == PB_MESSAGE ? f->target.message->known : NULL;
-    return f->label != PB_REPEATED && ((known != NULL && known->form == PB_AS_VALUE) ||
+    const struct pb_known *known = f->type == PB_MESSAGE ? f->target.message->known : nullptr;
+    return f->label != PB_REPEATED && ((known != nullptr && known->form == PB_AS_VALUE) ||
                                        (f->type == PB_ENUM && f->target.enumeration->is_null));
 }
 
@@ -226,11 +226,11 @@ static bool put_fields(struct encoder *e, const struct pb_message *m, const stru
     struct member *members = mem_alloc((json_count(object) + 1) * sizeof(*members));
     size_t count = 0;
     bool valid = true;
-    for (const struct json *value = object->first; value != NULL && valid; value = value->next) {
+    for (const struct json *value = object->first; value != nullptr && valid; value = value->next) {
         const struct pb_field *f = pb_field_named(m, value->key);
         if (value == except)
             continue;
-        if (f == NULL)
+        if (f == nullptr)
             valid = refuse(e, value, "%.*s has no such field", PB_ARG(m->decl.full_name));
         else if (value->kind != JSON_NULL || takes_null(f))
             members[count++] =
@@ -253,15 +253,15 @@ static bool check_from(struct encoder *e, const struct pb_message *m, size_t pos
 
 static bool put_any(struct encoder *e, const struct json *object, const struct json *url)
 {
-    const struct pb_message *m = has_text(url) ? pb_any_type(e->schema, url->text) : NULL;
-    if (m == NULL)
+    const struct pb_message *m = has_text(url) ? pb_any_type(e->schema, url->text) : nullptr;
+    if (m == nullptr)
         return refuse(e, url, "the schema has no such message; give type_url and value instead");
     const struct json *value =
-        m->known && json_count(object) == 2 ? json_get(object, "value") : NULL;
+        m->known && json_count(object) == 2 ? json_get(object, "value") : nullptr;
     pb_put_bytes(e->out, 1, url->text);
     size_t without_value = e->out->size;
     struct pb_opened opened = pb_open(e->out, 2, PB_WIRE_SIZED);
-    bool valid = (value != NULL ? put_message(e, m, value) : put_fields(e, m, object, url)) &&
+    bool valid = (value != nullptr ? put_message(e, m, value) : put_fields(e, m, object, url)) &&
                  check_from(e, m, opened.position);
     if (e->out->size == opened.position)
         e->out->size = without_value;
@@ -272,8 +272,9 @@ static bool put_any(struct encoder *e, const struct json *object, const struct j
 
 static bool is_wrapped_as(const struct json *value, const char *full_name)
 {
-    const struct json *only = value->kind == JSON_MAP ? value->first : NULL;
-    return only != NULL && only->next == NULL && only->key.size > 0 && only->key.data[0] == '@' &&
+    const struct json *only = value->kind == JSON_MAP ? value->first : nullptr;
+    return only != nullptr && only->next == nullptr && only->key.size > 0 &&
+           only->key.data[0] == '@' &&
            slice_equals_text(slice_of(only->key.data + 1, only->key.size - 1), full_name);
 }
 
@@ -285,9 +286,9 @@ static bool put_known(struct encoder *e, const struct pb_message *m, const struc
                                       [JSON_LIST] = 6};
     const struct pb_known *known = m->known;
     bool is_object = value->kind == JSON_MAP;
-    const struct json *type = is_object ? json_get(value, "@type") : NULL;
+    const struct json *type = is_object ? json_get(value, "@type") : nullptr;
     if (pb_takes_any_object(known) && is_wrapped_as(value, known->full_name))
-        return put_fields(e, m, value->first, NULL);
+        return put_fields(e, m, value->first, nullptr);
     bool is_list = is_wrapped_as(value, "google.protobuf.ListValue");
     if (known->form == PB_AS_VALUE)
         return put_field(e, pb_field_find(m, NUMBERS[is_list ? JSON_LIST : value->kind]), value);
@@ -296,9 +297,9 @@ static bool put_known(struct encoder *e, const struct pb_message *m, const struc
     if (known->form == PB_AS_TEXT && !is_object)
         return (has_text(value) && known->parse(value->text, e->out)) ||
                refuse(e, value, "expected %s", known->expected);
-    if (known->form == PB_AS_ANY && type != NULL)
+    if (known->form == PB_AS_ANY && type != nullptr)
         return put_any(e, value, type);
-    return put_fields(e, m, value, NULL);
+    return put_fields(e, m, value, nullptr);
 }
 
 static bool put_message(struct encoder *e, const struct pb_message *m, const struct json *value)
@@ -306,7 +307,7 @@ static bool put_message(struct encoder *e, const struct pb_message *m, const str
     if (e->depth > SCHEMA_DEPTH_MAX)
         return refuse(e, e->root, "the record is nested deeper than %d levels", SCHEMA_DEPTH_MAX);
     e->depth++;
-    bool valid = m->known != NULL ? put_known(e, m, value) : put_fields(e, m, value, e->type);
+    bool valid = m->known != nullptr ? put_known(e, m, value) : put_fields(e, m, value, e->type);
     e->depth--;
     if (valid && e->out->size > SCHEMA_OUTPUT_MAX)
         return refuse(e, e->root, "the record has more than %d bytes", SCHEMA_OUTPUT_MAX);
@@ -317,7 +318,8 @@ static bool put_message(struct encoder *e, const struct pb_message *m, const str
 static const struct pb_message *message_find(struct encoder *e, struct slice name)
 {
     const struct pb_file *file = e->schema->file;
-    const struct pb_message *m = file->top.nested.count > 0 ? file->top.by_index[0].items[0] : NULL;
+    const struct pb_message *m =
+        file->top.nested.count > 0 ? file->top.by_index[0].items[0] : nullptr;
     if (name.size > 0) {
         size_t dot = name.data[0] == '.';
         buffer_printf(&e->bytes, "%.*s.%.*s", SLICE_ARG(file->package), SLICE_ARG(name));
@@ -325,26 +327,26 @@ static const struct pb_message *message_find(struct encoder *e, struct slice nam
                 ?: pb_message_find(e->schema, slice_of(name.data + dot, name.size - dot));
         buffer_clear(&e->bytes);
     }
-    if (m != NULL && m->decl.file == file && !m->is_map_entry)
+    if (m != nullptr && m->decl.file == file && !m->is_map_entry)
         return m;
     refuse(e, e->root, "the schema has no message%s%.*s", name.size > 0 ? " " : "", PB_ARG(name));
     for (size_t i = 0; i < file->top.nested.count && i < 10; i++)
         buffer_printf(e->why, "%s%.*s", i == 0 ? "; try " : ", ",
                       PB_ARG(file->top.nested.items[i]->decl.name));
-    return NULL;
+    return nullptr;
 }
 
 /* A record that is copied to a schema without its "@type" needs the name of another message. */
 static const struct pb_message *message_choose(struct encoder *e, struct slice name)
 {
     const struct pb_message *given = message_find(e, name);
-    const struct json *type = e->root->kind == JSON_MAP ? json_get(e->root, "@type") : NULL;
-    if (given == NULL || type == NULL || type->kind != JSON_STRING || given->known != NULL ||
-        pb_field_named(given, type->key) != NULL)
+    const struct json *type = e->root->kind == JSON_MAP ? json_get(e->root, "@type") : nullptr;
+    if (given == nullptr || type == nullptr || type->kind != JSON_STRING ||
+        given->known != nullptr || pb_field_named(given, type->key) != nullptr)
         return given;
     e->type = type;
     const struct pb_message *own = pb_message_find(e->schema, type->text);
-    if (name.size > 0 && (own == NULL || own->decl.file != e->schema->file))
+    if (name.size > 0 && (own == nullptr || own->decl.file != e->schema->file))
         return given;
     return message_find(e, type->text);
 }
@@ -354,10 +356,10 @@ bool pb_encode(const void *parsed, struct slice message, const struct json *valu
 {
     struct encoder e = {.schema = parsed, .root = value, .out = out, .why = why};
     const struct pb_message *m = message_choose(&e, message);
-    if (m != NULL)
+    if (m != nullptr)
         pb_indexes_write(m, out);
     size_t position = out->size;
-    bool valid = m != NULL && put_message(&e, m, value) && check_from(&e, m, position);
+    bool valid = m != nullptr && put_message(&e, m, value) && check_from(&e, m, position);
     buffer_deinit(&e.bytes);
     return valid;
 }

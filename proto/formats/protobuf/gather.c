@@ -24,7 +24,7 @@ struct pb_span pb_stack_push(struct pb_stack *s, struct slice bytes)
 static int32_t *winner_for(struct pb_stack *s, const struct pb_message *m, size_t position)
 {
     const struct pb_field *f = pb_field_find(m, s->all.items[position].number);
-    return f != NULL && f->oneof != NULL ? &s->winners.items[f->oneof->index] : NULL;
+    return f != nullptr && f->oneof != nullptr ? &s->winners.items[f->oneof->index] : nullptr;
 }
 
 /* A oneof's winner is its last number. Going backwards, it becomes -1 at any other number. */
@@ -33,13 +33,13 @@ static void drop_replaced_members(struct pb_stack *s, const struct pb_message *m
     vec_reserve(&s->winners, m->oneofs.count);
     for (size_t i = first; i < s->all.count; i++) {
         int32_t *winner = winner_for(s, m, i);
-        if (winner != NULL)
+        if (winner != nullptr)
             *winner = s->all.items[i].number;
     }
     size_t kept = s->all.count;
     for (size_t i = s->all.count; i-- > first;) {
         int32_t *winner = winner_for(s, m, i);
-        if (winner == NULL || *winner == s->all.items[i].number)
+        if (winner == nullptr || *winner == s->all.items[i].number)
             s->all.items[--kept] = s->all.items[i];
         else
             *winner = -1;

@@ -38,10 +38,10 @@ static bool take_index(struct slice *rest, uint64_t *index)
 
 static const struct pb_message *step(const struct pb_message *parent, int order, uint64_t index)
 {
-    if (parent == NULL || index >= parent->by_index[order].count)
-        return NULL;
+    if (parent == nullptr || index >= parent->by_index[order].count)
+        return nullptr;
     const struct pb_message *m = parent->by_index[order].items[index];
-    return m->is_map_entry ? NULL : m;
+    return m->is_map_entry ? nullptr : m;
 }
 
 static bool fits_exactly(const struct pb_message *m, struct slice body)
@@ -67,9 +67,9 @@ const struct pb_message *pb_indexes_read(const struct pb_schema *schema,
     for (size_t i = 0; valid && i < count; i++)
         valid = take_index(rest, &path[i]);
     if (!valid || record->indexes.size > 0) {
-        if (why != NULL)
+        if (why != nullptr)
             buffer_printf(why, "the id is not followed by message indexes, such as one byte 00");
-        return NULL;
+        return nullptr;
     }
     count = MAX(count, 1u);
     const struct pb_message *first = &schema->file->top, *second = first;
@@ -77,9 +77,9 @@ const struct pb_message *pb_indexes_read(const struct pb_schema *schema,
         first = step(first, 0, path[i]);
         second = step(second, 1, path[i]);
     }
-    if (first == NULL && second == NULL && why != NULL)
+    if (first == nullptr && second == nullptr && why != nullptr)
         explain_path(path, count, why);
-    if (first == NULL || second == NULL || first == second)
+    if (first == nullptr || second == nullptr || first == second)
         return first ?: second;
     return !fits_exactly(first, record->body) && fits_exactly(second, record->body) ? second
                                                                                     : first;

@@ -156,7 +156,7 @@ static bool decimal_parse(struct slice text, struct buffer *out)
     while (size < text.size && tolower(text.data[size]) != 'e')
         size++;
     const uint8_t *point = memchr(text.data, '.', size);
-    int64_t places = point != NULL ? text.data + size - point - 1 : 0, exponent = 0;
+    int64_t places = point != nullptr ? text.data + size - point - 1 : 0, exponent = 0;
     if (places > DECIMAL_DIGITS_MAX ||
         (size < text.size && !slice_to_number(slice_of(text.data + size + 1, text.size - size - 1),
                                               places - INT32_MAX, places - INT32_MIN, &exponent)))
@@ -243,7 +243,7 @@ static bool has_fields_of(const struct pb_message *m, const struct pb_known *kno
     size_t count = 0;
     for (; count < PB_KNOWN_FIELDS_MAX && known->types[count] != PB_NAMED; count++) {
         const struct pb_field *f = pb_field_find(m, (int32_t)count + 1);
-        if (f == NULL || f->type != known->types[count] ||
+        if (f == nullptr || f->type != known->types[count] ||
             (f->label == PB_REPEATED) != known->repeated)
             return false;
     }
@@ -255,7 +255,7 @@ const struct pb_known *pb_known_find(const struct pb_message *m)
     FOR_EACH (known, KNOWN, ARRAY_COUNT(KNOWN))
         if (slice_equals_text(m->decl.full_name, known->full_name) && has_fields_of(m, known))
             return known;
-    return NULL;
+    return nullptr;
 }
 
 const struct pb_message *pb_any_type(const struct pb_schema *schema, struct slice url)

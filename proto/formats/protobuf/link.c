@@ -34,7 +34,7 @@ static bool link_target(struct pb_build *b, const struct pb_decl *user, struct p
 {
     struct pb_decl *found =
         pb_lookup(b, user->scope, target->written, 1 << PB_IS_MESSAGE | 1 << PB_IS_ENUM);
-    if (found == NULL)
+    if (found == nullptr)
         pb_fail(b, user->place,
                 "the type '%.*s' of '%.*s' is unknown; declare it, or import its file",
                 PB_ARG(target->written), PB_ARG(user->name));
@@ -48,7 +48,7 @@ static bool link_target(struct pb_build *b, const struct pb_decl *user, struct p
     else
         pb_fail(b, user->place, "'%.*s' is an enum, but '%.*s' needs a message",
                 PB_ARG(target->written), PB_ARG(user->name));
-    return found != NULL && pb_spend(b, found->full_name.size);
+    return found != nullptr && pb_spend(b, found->full_name.size);
 }
 
 /* Only a group that fits the `group` statement can be printed as text. */
@@ -68,37 +68,38 @@ static void link_group(struct pb_build *b, struct pb_field *f)
 
 static void link_type(struct pb_build *b, struct pb_field *f)
 {
-    if (f->target.message == NULL && !link_target(b, &f->decl, &f->target, f->type != PB_GROUP))
+    if (f->target.message == nullptr && !link_target(b, &f->decl, &f->target, f->type != PB_GROUP))
         return;
     if (f->type == PB_GROUP) {
         link_group(b, f);
         return;
     }
     struct pb_message *m = f->target.message;
-    f->type = m != NULL ? PB_MESSAGE : PB_ENUM;
-    if (m != NULL && m->is_map_entry && m->owner == NULL && m->decl.scope == f->decl.scope &&
+    f->type = m != nullptr ? PB_MESSAGE : PB_ENUM;
+    if (m != nullptr && m->is_map_entry && m->owner == nullptr && m->decl.scope == f->decl.scope &&
         slice_equal(m->decl.name, pb_entry_name(b, f->decl.name)))
         m->owner = f;
 }
 
 static void link_field(struct pb_build *b, struct pb_field *f)
 {
-    if (PB_TYPES[f->type].name == NULL)
+    if (PB_TYPES[f->type].name == nullptr)
         link_type(b, f);
     f->wire = (uint8_t)PB_TYPES[f->type].wire;
     f->needs_utf8 = f->type == PB_STRING && b->file->is_proto3;
     f->packed = f->label == PB_REPEATED && pb_is_number(f->wire) &&
                 pb_flag(&f->decl, "packed", OPTION_PACKED, b->file->is_proto3);
-    f->has_presence = f->label != PB_REPEATED && (f->label != PB_NO_LABEL || f->oneof != NULL ||
-                                                  f->extend != NULL || f->target.message != NULL);
-    if (f->extend != NULL) {
+    f->has_presence =
+        f->label != PB_REPEATED && (f->label != PB_NO_LABEL || f->oneof != nullptr ||
+                                    f->extend != nullptr || f->target.message != nullptr);
+    if (f->extend != nullptr) {
         f->json_name = arena_printf(b->arena, "[%.*s]", SLICE_ARG(f->decl.full_name));
         if (link_target(b, &f->decl, &f->extend->target, false))
             PB_PUSH(b->arena, f->extend->target.message->by_number, f);
         return;
     }
     f->json_name = pb_json_name(b, f->decl.name);
-    if (f->written_json_name != NULL) {
+    if (f->written_json_name != nullptr) {
         f->has_own_json_name = !slice_equal(f->json_name, f->written_json_name->text);
         f->json_name = f->written_json_name->text;
     }
@@ -183,7 +184,7 @@ static void make_tables(struct pb_build *b, struct pb_message *m)
         f->required_index = (uint16_t)m->required.count;
         if (f->label == PB_REQUIRED)
             PB_PUSH(b->arena, m->required, f);
-        if (!f->has_presence && f->extend == NULL)
+        if (!f->has_presence && f->extend == nullptr)
             PB_PUSH(b->arena, m->without_presence, f);
     }
     m->known = pb_known_find(m);

@@ -21,7 +21,7 @@ void *pb_sorted(struct arena *arena, const void *items, size_t count,
                 int (*order)(const void *, const void *))
 {
     if (count == 0)
-        return NULL;
+        return nullptr;
     struct ranked *ranked = mem_alloc(count * sizeof(*ranked));
     for (size_t i = 0; i < count; i++)
         ranked[i] = (struct ranked){((void *const *)items)[i], i, order};
@@ -44,13 +44,13 @@ void *pb_sorted(struct arena *arena, const void *items, size_t count,
             else                                                                                   \
                 high = middle;                                                                     \
         }                                                                                          \
-        low < (list).count ? (list).items[low] : NULL;                                             \
+        low < (list).count ? (list).items[low] : nullptr;                                          \
     })
 
 #define FIND(list, member, key)                                                                    \
     ({                                                                                             \
         __typeof__(*(list).items) found = AT_LEAST(list, member, key);                             \
-        (found != NULL && ORDER(found->member, key) == 0) ? found : NULL;                          \
+        (found != nullptr && ORDER(found->member, key) == 0) ? found : nullptr;                    \
     })
 
 const struct pb_message *pb_message_find(const struct pb_schema *schema, struct slice full_name)
@@ -81,14 +81,14 @@ const struct pb_constant *pb_constant_named(const struct pb_enum *e, struct slic
 const struct pb_range *pb_range_find(struct pb_ranges sorted, int32_t number)
 {
     const struct pb_range *range = AT_LEAST(sorted, last, number);
-    return range != NULL && range->first <= number ? range : NULL;
+    return range != nullptr && range->first <= number ? range : nullptr;
 }
 
 struct slice pb_field_type_name(const struct pb_field *f)
 {
-    if (f->target.message != NULL)
+    if (f->target.message != nullptr)
         return f->target.message->decl.full_name;
-    if (f->target.enumeration != NULL)
+    if (f->target.enumeration != nullptr)
         return f->target.enumeration->decl.full_name;
     return slice_from_text(PB_TYPES[f->type].name);
 }

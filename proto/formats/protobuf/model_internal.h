@@ -19,7 +19,7 @@
 /* `item` is each pointer of a PB_LIST in turn. */
 #define PB_FOR_EACH(item, list)                                                                    \
     for (__typeof__(*(list).items) item, *item##_at = (list).items;                                \
-         item##_at != NULL && item##_at < (list).items + (list).count && (item = *item##_at);      \
+         item##_at != nullptr && item##_at < (list).items + (list).count && (item = *item##_at);   \
          item##_at++)
 
 /* Both count from 1. They are 0 in a descriptor. */
@@ -245,7 +245,7 @@ static inline bool pb_is_map(const struct pb_field *f)
 /* The key that the field has in a decoded record. */
 static inline struct slice pb_field_key(const struct pb_field *f)
 {
-    return f->extend != NULL ? f->json_name : f->decl.name;
+    return f->extend != nullptr ? f->json_name : f->decl.name;
 }
 
 /* A scalar's keyword, or a full name. */

@@ -46,7 +46,7 @@ struct pb_decl *pb_member_find(struct pb_build *b, const struct pb_decl *scope, 
     buffer_clear(&b->key);
     buffer_append(&b->key, &scope, sizeof(scope));
     buffer_append_slice(&b->key, name);
-    return pb_spend(b, b->key.size) ? map_find(&b->symbols, buffer_slice(&b->key)) : NULL;
+    return pb_spend(b, b->key.size) ? map_find(&b->symbols, buffer_slice(&b->key)) : nullptr;
 }
 
 /* Takes the part before the first dot. `rest` is null behind the last part. */
@@ -64,12 +64,12 @@ struct pb_decl *pb_lookup(struct pb_build *b, struct pb_decl *scope, struct slic
         scope = b->root;
         take_part(&name);
     }
-    struct pb_decl *hidden = NULL;
-    for (; scope != NULL && name.size > 0 && !b->failed; scope = scope->scope) {
+    struct pb_decl *hidden = nullptr;
+    for (; scope != nullptr && name.size > 0 && !b->failed; scope = scope->scope) {
         struct pb_decl *found = scope;
-        for (struct slice rest = name; found != NULL && !slice_is_null(rest);)
+        for (struct slice rest = name; found != nullptr && !slice_is_null(rest);)
             found = pb_member_find(b, found, take_part(&rest));
-        if (found == NULL || (kinds & 1 << found->kind) == 0)
+        if (found == nullptr || (kinds & 1 << found->kind) == 0)
             continue;
         if (found->file->visible_to == b->file)
             return found;
@@ -109,11 +109,11 @@ static void declare(struct pb_build *b, struct pb_decl *scope, struct pb_decl *d
         pb_fail(b, decl->place, "the full name of '%.*s' is longer than %d bytes",
                 PB_ARG(decl->name), PB_NAME_MAX);
     const struct pb_decl *other = pb_member_find(b, scope, decl->name);
-    if (other != NULL && other->scope == b->standard && scope != b->standard)
-        other = NULL;
-    if (other != NULL && decl->kind == PB_IS_CONSTANT && pb_is_lenient(b))
+    if (other != nullptr && other->scope == b->standard && scope != b->standard)
+        other = nullptr;
+    if (other != nullptr && decl->kind == PB_IS_CONSTANT && pb_is_lenient(b))
         return;
-    if (other != NULL)
+    if (other != nullptr)
         refuse_twice(b, decl, other);
     if (b->failed)
         return;
@@ -129,7 +129,7 @@ static void declare_own_oneof(struct pb_build *b, struct pb_decl *scope, struct 
     struct slice name = f->decl.name;
     if (name.data[0] != '_')
         name = arena_printf(b->arena, "_%.*s", SLICE_ARG(name));
-    while (pb_member_find(b, scope, name) != NULL)
+    while (pb_member_find(b, scope, name) != nullptr)
         name = arena_printf(b->arena, "X%.*s", SLICE_ARG(name));
     f->own_oneof = pb_decl_new(b, sizeof(*f->own_oneof), PB_IS_ONEOF, f->decl.place);
     f->own_oneof->name = name;
@@ -169,7 +169,7 @@ static struct pb_decl *declare_package(struct pb_build *b)
     for (struct slice rest = b->file->package; !slice_is_null(rest) && !b->failed;) {
         struct slice name = take_part(&rest);
         struct pb_decl *package = pb_member_find(b, scope, name);
-        if (package == NULL || package->kind != PB_IS_PACKAGE) {
+        if (package == nullptr || package->kind != PB_IS_PACKAGE) {
             package = pb_decl_new(b, sizeof(*package), PB_IS_PACKAGE, b->file->top.decl.place);
             package->name = name;
             declare(b, scope, package);
@@ -184,14 +184,14 @@ static struct pb_decl *declare_package(struct pb_build *b)
  * shows only those of its names that no other file declares. */
 static void declare_standard(struct pb_build *b, struct pb_decl *package)
 {
-    if (b->standard == NULL) {
+    if (b->standard == nullptr) {
         b->standard = pb_decl_new(b, sizeof(*b->standard), PB_IS_PACKAGE, package->place);
         b->standard->scope = package;
         b->standard->full_name = package->full_name;
     }
     declare_members(b, b->standard, &b->file->top, 0);
     PB_FOR_EACH (decl, b->file->decls)
-        if (decl->scope == b->standard && pb_member_find(b, package, decl->name) == NULL)
+        if (decl->scope == b->standard && pb_member_find(b, package, decl->name) == nullptr)
             map_put(&b->symbols, buffer_slice(&b->key), decl);
 }
 

@@ -55,16 +55,16 @@ static bool scalar_parse(const struct pb_field *f, const struct pb_option *o, st
     *item = (struct pb_item){f->number, f->wire, o->text.size, o->text.data};
     if (PB_TYPES[f->type].family == PB_BYTES)
         return o->shape == PB_QUOTED && (!f->needs_utf8 || utf8_is_valid(o->text));
-    if (o->shape != PB_WORD || f->target.message != NULL)
+    if (o->shape != PB_WORD || f->target.message != nullptr)
         return false;
     if (f->type == PB_BOOL)
         return bool_parse(o->text, &item->value);
     if (f->type == PB_FLOAT || f->type == PB_DOUBLE)
         return real_parse(o->text, f->type, &item->value);
     const struct pb_constant *c =
-        f->type == PB_ENUM ? pb_constant_named(f->target.enumeration, o->text) : NULL;
-    __int128 number = c != NULL ? c->number : 0;
-    return (c != NULL || pb_integer_parse(o->text, &number)) &&
+        f->type == PB_ENUM ? pb_constant_named(f->target.enumeration, o->text) : nullptr;
+    __int128 number = c != nullptr ? c->number : 0;
+    return (c != nullptr || pb_integer_parse(o->text, &number)) &&
            pb_integer_encode(f->type, number, &item->value);
 }
 
@@ -74,7 +74,7 @@ static struct slice real_text(struct pb_build *b, enum pb_type type, uint64_t bi
     double number = pb_real_decode(type, bits);
     char text[32];
     snprintf(text, sizeof(text), "%.*g", type == PB_FLOAT ? 6 : 15, number);
-    if (pb_real_encode(type, strtod(text, NULL)) != bits)
+    if (pb_real_encode(type, strtod(text, nullptr)) != bits)
         snprintf(text, sizeof(text), "%.*g", type == PB_FLOAT ? 9 : 17, number);
     return arena_text(b->arena, isnan(number) ? "nan" : text);
 }
@@ -88,8 +88,8 @@ static struct slice scalar_text(struct pb_build *b, const struct pb_field *f, st
     if (f->type == PB_FLOAT || f->type == PB_DOUBLE)
         return real_text(b, f->type, item.value);
     const struct pb_constant *c =
-        f->type == PB_ENUM ? pb_constant_find(f->target.enumeration, (int32_t)item.value) : NULL;
-    if (c != NULL)
+        f->type == PB_ENUM ? pb_constant_find(f->target.enumeration, (int32_t)item.value) : nullptr;
+    if (c != nullptr)
         return c->first_alias->decl.name;
     pb_integer_print(&b->text, pb_integer_decode(f->type, item.value));
     return pb_keep_text(b);
@@ -97,7 +97,7 @@ static struct slice scalar_text(struct pb_build *b, const struct pb_field *f, st
 
 bool pb_flag(const struct pb_decl *decl, const char *name, int32_t number, bool otherwise)
 {
-    if (decl->options == NULL)
+    if (decl->options == nullptr)
         return otherwise;
     uint64_t value = otherwise;
     PB_FOR_EACH (o, decl->options->written.parts)
@@ -115,7 +115,7 @@ void pb_interpret_default(struct pb_build *b, struct pb_field *f)
     const struct pb_option *o = f->written_default;
     struct pb_item item;
     if (!scalar_parse(f, o, &item) ||
-        (f->type == PB_ENUM && pb_constant_named(f->target.enumeration, o->text) == NULL)) {
+        (f->type == PB_ENUM && pb_constant_named(f->target.enumeration, o->text) == nullptr)) {
         pb_fail(b, o->place, "the default of '%.*s' is not a value of the type %.*s",
                 PB_ARG(f->decl.name), PB_ARG(pb_field_type_name(f)));
         return;
@@ -141,14 +141,14 @@ static const struct pb_field *field_for(struct interpreter *in, const struct pb_
 {
     if (o->custom) {
         const struct pb_field *f = extension_find(in, o->name);
-        return f != NULL && pb_field_find(m, f->number) == f ? f : NULL;
+        return f != nullptr && pb_field_find(m, f->number) == f ? f : nullptr;
     }
     const struct pb_decl *decl = pb_member_find(in->b, &m->decl, o->name);
-    if (decl != NULL && decl->kind == PB_IS_MESSAGE) { /* a group goes by the name of its type */
+    if (decl != nullptr && decl->kind == PB_IS_MESSAGE) { /* a group goes by the name of its type */
         const struct pb_field *f = ((const struct pb_message *)decl)->owner;
-        decl = f != NULL && f->type == PB_GROUP ? &f->decl : NULL;
+        decl = f != nullptr && f->type == PB_GROUP ? &f->decl : nullptr;
     }
-    return decl != NULL && decl->kind == PB_IS_FIELD ? (const struct pb_field *)decl : NULL;
+    return decl != nullptr && decl->kind == PB_IS_FIELD ? (const struct pb_field *)decl : nullptr;
 }
 
 static void encode_value(struct interpreter *in, const struct pb_field *f,
@@ -158,7 +158,7 @@ static void encode_value(struct interpreter *in, const struct pb_field *f,
     if (o->shape == PB_BRACKETS && f->label == PB_REPEATED) {
         PB_FOR_EACH (part, o->parts)
             encode_value(in, f, part);
-    } else if (f->target.message != NULL && (o->shape == PB_BRACES || o->shape == PB_PATH)) {
+    } else if (f->target.message != nullptr && (o->shape == PB_BRACES || o->shape == PB_PATH)) {
         struct pb_opened opened = pb_open(&in->bytes, f->number, f->wire);
         PB_FOR_EACH (part, o->parts)
             encode_option(in, f->target.message, part);
@@ -175,7 +175,7 @@ static void encode_value(struct interpreter *in, const struct pb_field *f,
 static void encode_any(struct interpreter *in, const struct pb_option *o)
 {
     const struct pb_message *m = pb_any_type(in->b->schema, o->name);
-    if (m == NULL || o->shape != PB_BRACES) {
+    if (m == nullptr || o->shape != PB_BRACES) {
         PB_FLAW(in->b, o->place, "the Any '%.*s' needs a known message, and a value in braces",
                 PB_ARG(o->name));
         return;
@@ -191,10 +191,10 @@ static void encode_option(struct interpreter *in, const struct pb_message *m,
                           const struct pb_option *o)
 {
     const struct pb_field *f = field_for(in, m, o);
-    if (f != NULL)
+    if (f != nullptr)
         encode_value(in, f, o);
-    else if (o->custom && m->known != NULL && m->known->form == PB_AS_ANY &&
-             memchr(o->name.data, '/', o->name.size) != NULL)
+    else if (o->custom && m->known != nullptr && m->known->form == PB_AS_ANY &&
+             memchr(o->name.data, '/', o->name.size) != nullptr)
         encode_any(in, o);
     else
         PB_FLAW(in->b, o->place, "%.*s has no option '%.*s'", PB_ARG(m->decl.full_name),
@@ -220,7 +220,7 @@ static struct pb_option *add_part(struct interpreter *in, struct pb_option *pare
     pb_may_nest(in->b, in->decl->place, depth);
     if (parent->shape == PB_BRACKETS)
         return o;
-    o->custom = f->extend != NULL;
+    o->custom = f->extend != nullptr;
     o->name = f->type == PB_GROUP ? f->target.message->decl.name : f->decl.name;
     if (o->custom)
         o->name = f->decl.full_name;
@@ -234,18 +234,18 @@ static struct pb_option *add_part(struct interpreter *in, struct pb_option *pare
 static void decode_field(struct interpreter *in, const struct pb_field *f, struct pb_span run,
                          struct pb_option *parent, int depth)
 {
-    struct pb_option *list = NULL;
+    struct pb_option *list = nullptr;
     for (struct pb_values v = {.rest = run}; !in->b->failed && pb_next_value(&in->stack, f, &v);) {
         bool is_zero = PB_TYPES[f->type].bits == 32 ? (uint32_t)v.item.value == 0 : !v.item.value;
         if (f->label != PB_REPEATED && !f->has_presence && is_zero)
             return;
         /* At the top, a repeated option is written again for each value. */
-        if (f->label == PB_REPEATED && depth > 0 && list == NULL) {
+        if (f->label == PB_REPEATED && depth > 0 && list == nullptr) {
             list = add_part(in, parent, f, depth);
             list->shape = PB_BRACKETS;
         }
         struct pb_option *o = add_part(in, list ?: parent, f, depth);
-        if (f->target.message != NULL) {
+        if (f->target.message != nullptr) {
             decode_options(in, f->target.message, v.parts, o, depth + 1);
         } else {
             o->shape = f->wire == PB_WIRE_SIZED ? PB_QUOTED : PB_WORD;
@@ -266,7 +266,7 @@ static void decode_options(struct interpreter *in, const struct pb_message *m, s
         int32_t number = in->stack.all.items[rest.first].number;
         const struct pb_field *f = pb_field_find(m, number);
         struct pb_span run = pb_take_run(&in->stack, &rest, number);
-        if (f != NULL && (depth > 0 || f->extend != NULL || !is_withheld(f->decl.name)))
+        if (f != nullptr && (depth > 0 || f->extend != nullptr || !is_withheld(f->decl.name)))
             decode_field(in, f, run, parent, depth);
     }
     pb_release(&in->stack, all);
@@ -279,7 +279,7 @@ static void interpret(struct interpreter *in, const struct pb_message *m,
     struct pb_build *b = in->b;
     buffer_clear(&in->bytes);
     PB_FOR_EACH (o, options->written.parts) {
-        if (o->custom && extension_find(in, o->name) == NULL)
+        if (o->custom && extension_find(in, o->name) == nullptr)
             PB_PUSH(b->arena, options->canonical.parts, o);
         else if (!o->custom && is_withheld(o->name))
             PB_FLAW(b, o->place, "proto2 and proto3 have no option '%.*s'", PB_ARG(o->name));
@@ -316,16 +316,16 @@ void pb_interpret_options(struct pb_build *b)
     struct interpreter in = {.b = b};
     size_t steps = 0;
     PB_FOR_EACH (decl, b->file->decls) {
-        if (decl->options == NULL || b->failed)
+        if (decl->options == nullptr || b->failed)
             continue;
-        if (in.decl != NULL && in.decl->options == decl->options) { /* ranges of one statement */
+        if (in.decl != nullptr && in.decl->options == decl->options) { /* ranges of one statement */
             pb_spend(b, steps);
             continue;
         }
         const struct pb_message *m = pb_message_find(b->schema, slice_from_text(TYPES[decl->kind]));
         size_t steps_before = b->steps;
         in.decl = decl;
-        if (m != NULL)
+        if (m != nullptr)
             interpret(&in, m, decl->options);
         else
             pb_fail(b, decl->place, "the schema's descriptor.proto lacks %s", TYPES[decl->kind]);

@@ -77,7 +77,7 @@ static struct pb_option *as_option(struct pb_build *b, const char *name, struct 
                                    enum pb_shape shape)
 {
     if (slice_is_null(text))
-        return NULL;
+        return nullptr;
     struct pb_option *o = pb_new(b, sizeof(*o));
     *o = (struct pb_option){.name = slice_from_text(name), .text = text, .shape = shape};
     return o;
@@ -101,7 +101,7 @@ static void read_label_and_oneof(struct pb_build *b, struct slice bytes, struct 
     int32_t oneof = number_of(b, bytes, FIELD_ONEOF, -1);
     f->label = (enum pb_label)number_of(b, bytes, FIELD_LABEL, PB_OPTIONAL);
     if (f->label < PB_OPTIONAL || f->label > PB_REPEATED ||
-        (oneof != -1 && ((size_t)oneof >= m->oneofs.count || f->extend != NULL)))
+        (oneof != -1 && ((size_t)oneof >= m->oneofs.count || f->extend != nullptr)))
         malformed(b);
     if (number_of(b, bytes, FIELD_PROTO3_OPTIONAL, 0) != 0 || b->failed)
         return;
@@ -109,7 +109,7 @@ static void read_label_and_oneof(struct pb_build *b, struct slice bytes, struct 
         f->oneof = m->oneofs.items[oneof];
         PB_PUSH(b->arena, f->oneof->fields, f);
     }
-    if (f->label == PB_OPTIONAL && (f->oneof != NULL || b->file->is_proto3))
+    if (f->label == PB_OPTIONAL && (f->oneof != nullptr || b->file->is_proto3))
         f->label = PB_NO_LABEL;
 }
 

@@ -10,7 +10,7 @@ static struct pb_option *option_new(struct pb_tokens *t, struct pb_option *paren
 {
     struct pb_option *o = pb_new(t->b, sizeof(*o));
     o->place = t->place;
-    if (parent != NULL)
+    if (parent != nullptr)
         PB_PUSH(t->b->arena, parent->parts, o);
     return o;
 }
@@ -90,7 +90,7 @@ static void add_option(struct pb_tokens *t, struct pb_decl *decl, struct pb_opti
 
 static void read_option(struct pb_tokens *t, struct pb_decl *decl)
 {
-    struct pb_option *o = option_new(t, NULL);
+    struct pb_option *o = option_new(t, nullptr);
     read_option_name(t, o, false);
     add_option(t, decl, o);
     int depth = 0;
@@ -135,7 +135,7 @@ static void *read_decl(struct pb_tokens *t, size_t size, enum pb_kind kind)
 static void read_type(struct pb_tokens *t, struct pb_field *f)
 {
     for (f->type = PB_TYPES_COUNT - 1; f->type != PB_NAMED; f->type--)
-        if (PB_TYPES[f->type].name != NULL && pb_accept(t, PB_TYPES[f->type].name))
+        if (PB_TYPES[f->type].name != nullptr && pb_accept(t, PB_TYPES[f->type].name))
             return;
     f->target.written = pb_expect_dotted(t, "a type");
 }
@@ -153,7 +153,7 @@ static struct pb_message *imply_message(struct pb_tokens *t, struct pb_message *
 
 static void read_map_types(struct pb_tokens *t, struct pb_message *m, struct pb_field *f)
 {
-    if (f->label != PB_NO_LABEL || f->oneof != NULL || f->extend != NULL)
+    if (f->label != PB_NO_LABEL || f->oneof != nullptr || f->extend != nullptr)
         pb_fail(t->b, f->decl.place, "a map cannot have a label, or stand in a oneof or an extend");
     struct pb_message *entry = imply_message(t, m, f);
     entry->is_map_entry = true;
@@ -183,11 +183,11 @@ static enum pb_label read_label(struct pb_tokens *t)
 static void read_field(struct pb_tokens *t, struct pb_message *m, struct pb_oneof *oneof,
                        struct pb_extend *extend, int depth)
 {
-    enum pb_kind kind = extend != NULL ? PB_IS_EXTENSION : PB_IS_FIELD;
+    enum pb_kind kind = extend != nullptr ? PB_IS_EXTENSION : PB_IS_FIELD;
     struct pb_field *f = pb_decl_new(t->b, sizeof(*f), kind, t->place);
-    struct pb_fields *list = extend != NULL ? &m->extensions : &m->fields;
+    struct pb_fields *list = extend != nullptr ? &m->extensions : &m->fields;
     PB_PUSH(t->b->arena, *list, f);
-    if (oneof != NULL)
+    if (oneof != nullptr)
         PB_PUSH(t->b->arena, oneof->fields, f);
     f->oneof = oneof;
     f->extend = extend;
@@ -217,7 +217,7 @@ static void read_oneof(struct pb_tokens *t, struct pb_message *m, int depth)
     pb_expect(t, "{");
     while (pb_before(t, "}"))
         if (!accept_option(t, &oneof->decl))
-            read_field(t, m, oneof, NULL, depth);
+            read_field(t, m, oneof, nullptr, depth);
 }
 
 static void read_extend(struct pb_tokens *t, struct pb_message *m, int depth)
@@ -228,7 +228,7 @@ static void read_extend(struct pb_tokens *t, struct pb_message *m, int depth)
     pb_expect(t, "{");
     while (pb_before(t, "}"))
         if (!pb_accept(t, ";"))
-            read_field(t, m, NULL, extend, depth);
+            read_field(t, m, nullptr, extend, depth);
 }
 
 /* --- Messages and enums --- */
@@ -314,7 +314,7 @@ static void read_body(struct pb_tokens *t, struct pb_message *m, int depth)
         else if (pb_accept(t, "extensions"))
             read_ranges(t, &m->extension_ranges, PB_NUMBER_MAX, false);
         else if (!accept_member(t, m, depth))
-            read_field(t, m, NULL, NULL, depth);
+            read_field(t, m, nullptr, nullptr, depth);
     }
 }
 

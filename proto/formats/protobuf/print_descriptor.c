@@ -13,7 +13,7 @@ static struct pb_opened open_decl(struct buffer *out, int32_t number, const stru
 
 static void put_options(struct buffer *out, int32_t number, const struct pb_decl *decl)
 {
-    if (decl->options != NULL && decl->options->bytes.size > 0)
+    if (decl->options != nullptr && decl->options->bytes.size > 0)
         pb_put_bytes(out, number, decl->options->bytes);
 }
 
@@ -39,21 +39,21 @@ static void put_fields(struct buffer *out, int32_t number, struct pb_fields fiel
 {
     PB_FOR_EACH (f, fields) {
         struct pb_opened opened = open_decl(out, number, &f->decl);
-        if (f->extend != NULL)
+        if (f->extend != nullptr)
             put_type_name(out, FIELD_EXTENDEE, f->extend->target.message->decl.full_name);
         pb_put_number(out, FIELD_NUMBER, f->number);
         pb_put_number(out, FIELD_LABEL, f->label == PB_NO_LABEL ? PB_OPTIONAL : f->label);
         pb_put_number(out, FIELD_TYPE, f->type);
-        if (PB_TYPES[f->type].name == NULL)
+        if (PB_TYPES[f->type].name == nullptr)
             put_type_name(out, FIELD_TYPE_NAME, pb_field_type_name(f));
-        if (f->canonical_default != NULL)
+        if (f->canonical_default != nullptr)
             put_default(out, f);
         put_options(out, FIELD_OPTIONS, &f->decl);
-        if (f->oneof != NULL)
+        if (f->oneof != nullptr)
             pb_put_number(out, FIELD_ONEOF, f->oneof->index);
-        if (f->own_oneof != NULL)
+        if (f->own_oneof != nullptr)
             pb_put_number(out, FIELD_ONEOF, (int64_t)oneofs_count++);
-        if (f->written_json_name != NULL && f->extend == NULL)
+        if (f->written_json_name != nullptr && f->extend == nullptr)
             pb_put_bytes(out, FIELD_JSON_NAME, f->written_json_name->text);
         if (f->label == PB_OPTIONAL && f->decl.file->is_proto3)
             pb_put_number(out, FIELD_PROTO3_OPTIONAL, true);
@@ -87,7 +87,7 @@ static void put_enum(struct buffer *out, int32_t number, const struct pb_enum *e
 {
     struct pb_opened opened = open_decl(out, number, &e->decl);
     /* A normalized text has negative values before the zero, which clients would refuse. */
-    const struct pb_constant *zero = e->decl.file->is_proto3 ? pb_constant_find(e, 0) : NULL;
+    const struct pb_constant *zero = e->decl.file->is_proto3 ? pb_constant_find(e, 0) : nullptr;
     const struct pb_constant *first = zero ?: e->constants.items[0];
     put_constant(out, first);
     PB_FOR_EACH (c, e->constants)
@@ -123,7 +123,7 @@ static void put_message(struct buffer *out, int32_t number, const struct pb_mess
     PB_FOR_EACH (oneof, m->oneofs)
         put_oneof(out, &oneof->decl);
     PB_FOR_EACH (f, m->fields)
-        if (f->own_oneof != NULL)
+        if (f->own_oneof != nullptr)
             put_oneof(out, f->own_oneof);
     put_ranges(out, MESSAGE_RESERVED_RANGE, m->reserved, true);
     PB_FOR_EACH (range, m->reserved)

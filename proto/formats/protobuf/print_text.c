@@ -126,7 +126,7 @@ static void print_option(struct printer *p, const struct pb_option *o, bool in_b
 
 static struct pb_parts options_of(const struct printer *p, const struct pb_decl *decl)
 {
-    if (decl->options == NULL)
+    if (decl->options == nullptr)
         return (struct pb_parts){0};
     return p->canonical ? decl->options->canonical.parts : decl->options->written.parts;
 }
@@ -161,13 +161,13 @@ static void print_options_behind(struct printer *p, struct pb_parts options)
 static void print_target(struct printer *p, const struct pb_target *target)
 {
     const struct pb_decl *decl =
-        target->message != NULL ? &target->message->decl : &target->enumeration->decl;
+        target->message != nullptr ? &target->message->decl : &target->enumeration->decl;
     put_name(p, p->canonical ? "." : "", p->canonical ? decl->full_name : target->written, "");
 }
 
 static void print_type(struct printer *p, const struct pb_field *f)
 {
-    if (PB_TYPES[f->type].name != NULL)
+    if (PB_TYPES[f->type].name != nullptr)
         put(p, PB_TYPES[f->type].name);
     else
         print_target(p, &f->target);
@@ -175,7 +175,7 @@ static void print_type(struct printer *p, const struct pb_field *f)
 
 static bool is_printed_by_owner(const struct printer *p, const struct pb_message *m)
 {
-    return m->implied || (p->normalized && m->owner != NULL);
+    return m->implied || (p->normalized && m->owner != nullptr);
 }
 
 static void print_field_options(struct printer *p, const struct pb_field *f)
@@ -183,10 +183,10 @@ static void print_field_options(struct printer *p, const struct pb_field *f)
     struct pb_parts options = {0}, declared = options_of(p, &f->decl);
     PB_FOR_EACH (o, declared)
         PB_PUSH(&p->arena, options, o);
-    if (f->written_default != NULL)
+    if (f->written_default != nullptr)
         PB_PUSH(&p->arena, options, p->canonical ? f->canonical_default : f->written_default);
     /* Some compilers write the usual JSON name of every field into a descriptor. */
-    if (p->normalized ? f->has_own_json_name : f->written_json_name != NULL)
+    if (p->normalized ? f->has_own_json_name : f->written_json_name != nullptr)
         PB_PUSH(&p->arena, options, f->written_json_name);
     print_options_behind(p, options);
 }
@@ -198,7 +198,7 @@ static void print_field(struct printer *p, const struct pb_field *f)
     if (f->type == PB_GROUP) {
         put(p, LABELS[f->label]);
         put_name(p, "group ", m->decl.name, " = ");
-    } else if (m != NULL && m->owner == f && is_printed_by_owner(p, m)) {
+    } else if (m != nullptr && m->owner == f && is_printed_by_owner(p, m)) {
         put(p, "map<");
         print_type(p, m->by_number.items[0]);
         put(p, ", ");
@@ -345,9 +345,9 @@ static void print_body(struct printer *p, const struct pb_message *m)
     open_block(p, " {");
     print_ranges(p, m->reserved, PB_NUMBER_MAX);
     print_options_section(p, &m->decl);
-    print_fields(p, m->fields, NULL, false);
+    print_fields(p, m->fields, nullptr, false);
     print_oneofs(p, m);
-    print_fields(p, m->fields, NULL, true);
+    print_fields(p, m->fields, nullptr, true);
     print_ranges(p, m->extension_ranges, PB_NUMBER_MAX);
     print_extensions(p, m->extensions);
     print_types(p, m);
@@ -391,7 +391,7 @@ static void print_imports(struct printer *p, const struct pb_file *file)
         SORT(p, imports, imports_by_path);
     SORT(p, imports, imports_by_kind);
     section(p, imports.count);
-    const struct pb_import *before = NULL;
+    const struct pb_import *before = nullptr;
     PB_FOR_EACH (import, imports) {
         if (p->normalized && before && before->file == import->file && before->kind == import->kind)
             continue;

@@ -16,7 +16,7 @@ static struct pb_file *import_file(struct loader *l, struct slice path, struct p
 static struct slice descriptor_bytes(struct pb_build *b, struct slice text)
 {
     text = slice_trim(text);
-    if (text.size == 0 || text.data[0] == '/' || memchr(text.data, ' ', text.size) != NULL)
+    if (text.size == 0 || text.data[0] == '/' || memchr(text.data, ' ', text.size) != nullptr)
         return SLICE_NULL;
     struct buffer joined = {0}, bytes = {0};
     FOR_EACH (c, text.data, text.size)
@@ -35,8 +35,8 @@ static struct pb_file *load_file(struct loader *l, struct slice path, struct sli
     struct pb_file *importer = b->file, *file = pb_new(b, sizeof(*file));
     file->path = slice_equals_text(path, PB_OPTIONS_PATH) ? SLICE(PB_DESCRIPTOR_PATH) : path;
     file->top.decl = (struct pb_decl){.kind = PB_IS_FILE, .file = file};
-    file->gives_way =
-        slice_equals_text(file->path, PB_DESCRIPTOR_PATH) && map_find(&l->references, path) == NULL;
+    file->gives_way = slice_equals_text(file->path, PB_DESCRIPTOR_PATH) &&
+                      map_find(&l->references, path) == nullptr;
     if (!slice_is_null(path))
         map_put(&l->files, path, file);
     b->file = file;
@@ -64,21 +64,21 @@ static struct pb_file *import_file(struct loader *l, struct slice path, struct p
 {
     struct pb_build *b = &l->build;
     if (slice_equals_text(path, PB_OPTIONS_PATH) &&
-        map_find(&l->references, SLICE(PB_DESCRIPTOR_PATH)) != NULL)
+        map_find(&l->references, SLICE(PB_DESCRIPTOR_PATH)) != nullptr)
         path = SLICE(PB_DESCRIPTOR_PATH);
     struct pb_file *file = map_find(&l->files, path);
-    if (file != NULL && !file->is_linked)
+    if (file != nullptr && !file->is_linked)
         pb_fail(b, place, "the imports of %.*s lead back to it", PB_ARG(path));
-    if (file != NULL || !pb_may_nest(b, place, depth))
+    if (file != nullptr || !pb_may_nest(b, place, depth))
         return file;
     const struct schema_import *reference = map_find(&l->references, path);
-    struct slice text = reference != NULL ? reference->text : pb_builtin_find(path);
+    struct slice text = reference != nullptr ? reference->text : pb_builtin_find(path);
     if (!slice_is_null(text))
         return load_file(l, path, text, depth);
     pb_fail(b, place,
             "the import \"%.*s\" is unknown; register that file, and add a reference of this name",
             PB_ARG(path));
-    return NULL;
+    return nullptr;
 }
 
 /* Options need no import: neither Google's, nor Confluent's, which Kafka Connect writes. But the
@@ -88,16 +88,16 @@ static void import_options(struct loader *l)
     struct pb_build *b = &l->build;
     bool has_options = false;
     PB_FOR_EACH (decl, b->file->decls)
-        has_options |= decl->options != NULL;
+        has_options |= decl->options != nullptr;
     const struct pb_decl *standard =
         pb_lookup(b, b->root, SLICE("google.protobuf.FileOptions"), 1 << PB_IS_MESSAGE);
     if (!has_options)
         return;
-    if (standard != NULL)
+    if (standard != nullptr)
         map_put(&l->files, SLICE(PB_OPTIONS_PATH), standard->file);
     else
         import_file(l, SLICE(PB_OPTIONS_PATH), (struct pb_place){0}, 0);
-    if (pb_lookup(b, b->root, SLICE("confluent.Meta"), 1 << PB_IS_MESSAGE) == NULL)
+    if (pb_lookup(b, b->root, SLICE("confluent.Meta"), 1 << PB_IS_MESSAGE) == nullptr)
         import_file(l, SLICE(PB_META_PATH), (struct pb_place){0}, 0);
 }
 
@@ -124,7 +124,7 @@ static const void *parse(struct arena *arena, const struct schema_source *source
     map_deinit(&b->symbols);
     buffer_deinit(&b->key);
     buffer_deinit(&b->text);
-    return pb_spend(b, 0) ? b->schema : NULL;
+    return pb_spend(b, 0) ? b->schema : nullptr;
 }
 
 static void print(const void *parsed, enum schema_form form, struct buffer *out)
@@ -142,8 +142,8 @@ static void print(const void *parsed, enum schema_form form, struct buffer *out)
 
 static struct slice record_name(const void *parsed, struct schema_record record)
 {
-    const struct pb_message *m = pb_indexes_read(parsed, &record, NULL);
-    return m != NULL ? m->decl.full_name : SLICE_NULL;
+    const struct pb_message *m = pb_indexes_read(parsed, &record, nullptr);
+    return m != nullptr ? m->decl.full_name : SLICE_NULL;
 }
 
 const struct format PROTOBUF_FORMAT = {

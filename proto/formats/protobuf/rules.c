@@ -28,17 +28,17 @@ static void add_ranges(struct pb_build *b, struct pb_ranges *all, struct pb_rang
 static void sort_ranges(struct pb_build *b, const struct pb_decl *owner, struct pb_ranges *all)
 {
     PB_SORT(b->arena, *all, *all, ranges_by_first);
-    const struct pb_range *before = NULL;
+    const struct pb_range *before = nullptr;
     PB_FOR_EACH (range, *all) {
-        const char *reason = NULL;
+        const char *reason = nullptr;
         int32_t highest = range->reserved ? range->first : range->last; /* as protoc has it */
         if (range->first > range->last)
             reason = "ends before it begins";
         else if (owner->kind == PB_IS_MESSAGE && (range->first < 1 || highest > PB_NUMBER_MAX))
             reason = "must lie within 1 to 536870911";
-        else if (before != NULL && range->first <= before->last)
+        else if (before != nullptr && range->first <= before->last)
             reason = "overlaps another one";
-        if (reason != NULL)
+        if (reason != nullptr)
             PB_FLAW(b, range->decl.place, "the range %d to %d of '%.*s' %s", range->first,
                     range->last, PB_ARG(owner->full_name), reason);
         before = range;
@@ -57,7 +57,7 @@ static void check_enum(struct pb_build *b, const struct pb_enum *e)
     sort_ranges(b, &e->decl, &ranges);
     bool allows_aliases = pb_flag(&e->decl, "allow_alias", OPTION_ALLOW_ALIAS, false);
     PB_FOR_EACH (c, e->constants) {
-        if (pb_range_find(ranges, c->number) != NULL)
+        if (pb_range_find(ranges, c->number) != nullptr)
             refuse_if_new(b, &c->decl, "has a reserved number");
         if (!allows_aliases && pb_constant_find(e, c->number) != c)
             refuse_if_new(b, &c->decl,
@@ -68,7 +68,7 @@ static void check_enum(struct pb_build *b, const struct pb_enum *e)
     }
     PB_FOR_EACH (range, e->reserved) {
         const struct pb_constant *c = pb_constant_named(e, range->decl.name);
-        if (c != NULL)
+        if (c != nullptr)
             refuse_if_new(b, &c->decl, "has a reserved name");
     }
 }
@@ -99,7 +99,7 @@ static void check_json_names(struct pb_build *b, const struct pb_message *m)
 {
     struct map names = {0};
     PB_FOR_EACH (f, m->fields)
-        if (map_put(&names, f->json_name, f) != NULL)
+        if (map_put(&names, f->json_name, f) != nullptr)
             refuse_if_new(b, &f->decl, "has the same JSON name as another field");
     map_deinit(&names);
 }
@@ -121,7 +121,7 @@ static void check_message(struct pb_build *b, struct pb_message *m)
             refuse_if_new(b, &oneof->decl, "needs at least one field");
     PB_FOR_EACH (range, m->reserved) {
         const struct pb_decl *decl = pb_member_find(b, &m->decl, range->decl.name);
-        if (decl != NULL && decl->kind == PB_IS_FIELD)
+        if (decl != nullptr && decl->kind == PB_IS_FIELD)
             refuse_if_new(b, decl, "has a reserved name");
     }
     size_t required = 0;
@@ -137,71 +137,71 @@ static const char *number_fault(const struct pb_field *f, const struct pb_range 
 {
     if (f->number < 1 || f->number > PB_NUMBER_MAX)
         return "needs a number from 1 to 536870911";
-    if (range == NULL && f->extend != NULL)
+    if (range == nullptr && f->extend != nullptr)
         return "has a number outside the extension ranges of the message that it extends";
-    return NULL;
+    return nullptr;
 }
 
 static const char *reservation_fault(const struct pb_field *f, const struct pb_range *range)
 {
     if (f->number >= 19000 && f->number <= 19999)
         return "has a number from 19000 to 19999, which Protobuf keeps for itself";
-    if (range != NULL && range->reserved)
+    if (range != nullptr && range->reserved)
         return "has a reserved number";
-    if (range != NULL && f->extend == NULL)
+    if (range != nullptr && f->extend == nullptr)
         return "has a number that is left to extensions";
-    return NULL;
+    return nullptr;
 }
 
 static const char *syntax_fault(const struct pb_field *f)
 {
     if (!f->decl.file->is_proto3)
-        return f->label == PB_NO_LABEL && f->oneof == NULL
+        return f->label == PB_NO_LABEL && f->oneof == nullptr
                    ? "needs optional, required or repeated; or begin with syntax = \"proto3\";"
-                   : NULL;
+                   : nullptr;
     if (f->label == PB_REQUIRED)
         return "cannot be required in proto3";
     if (f->type == PB_GROUP)
         return "cannot be a group in proto3; use a message";
-    if (f->written_default != NULL)
+    if (f->written_default != nullptr)
         return "cannot have a default in proto3";
-    if (f->type == PB_ENUM && f->extend == NULL && !f->target.enumeration->decl.file->is_proto3)
+    if (f->type == PB_ENUM && f->extend == nullptr && !f->target.enumeration->decl.file->is_proto3)
         return "cannot use an enum of a proto2 file in proto3";
-    return NULL;
+    return nullptr;
 }
 
 static const char *form_fault(const struct pb_field *f)
 {
     const struct pb_option *json_name = f->written_json_name;
-    if (f->oneof != NULL && f->label != PB_NO_LABEL)
+    if (f->oneof != nullptr && f->label != PB_NO_LABEL)
         return "stands in a oneof, and cannot be optional, required or repeated";
-    if (f->extend != NULL && f->label == PB_REQUIRED)
+    if (f->extend != nullptr && f->label == PB_REQUIRED)
         return "is an extension, and cannot be required";
-    if (pb_is_map(f) && (f->label != PB_REPEATED || f->extend != NULL))
+    if (pb_is_map(f) && (f->label != PB_REPEATED || f->extend != nullptr))
         return "cannot have a map entry as its type; use map<key, value>";
-    if (f->written_default != NULL && (f->label == PB_REPEATED || f->target.message != NULL))
+    if (f->written_default != nullptr && (f->label == PB_REPEATED || f->target.message != nullptr))
         return "is a list or a message, and cannot have a default";
     if (!f->packed && pb_flag(&f->decl, "packed", OPTION_PACKED, false))
         return "cannot be packed; only repeated numbers can";
-    if (json_name != NULL && (json_name->shape != PB_QUOTED || !utf8_is_valid(json_name->text)))
+    if (json_name != nullptr && (json_name->shape != PB_QUOTED || !utf8_is_valid(json_name->text)))
         return "needs a string as its json_name";
-    return NULL;
+    return nullptr;
 }
 
 static void check_field(struct pb_build *b, struct pb_field *f, struct map *numbers)
 {
     const struct pb_message *m =
-        f->extend != NULL ? f->extend->target.message : (struct pb_message *)f->decl.scope;
+        f->extend != nullptr ? f->extend->target.message : (struct pb_message *)f->decl.scope;
     const struct pb_range *range = pb_range_find(m->sorted_ranges, f->number);
-    const char *flaw = pb_is_lenient(b) ? NULL : reservation_fault(f, range) ?: syntax_fault(f);
+    const char *flaw = pb_is_lenient(b) ? nullptr : reservation_fault(f, range) ?: syntax_fault(f);
     const char *fault = number_fault(f, range) ?: flaw ?: form_fault(f);
-    if (fault != NULL)
+    if (fault != nullptr)
         refuse(b, &f->decl, fault);
-    else if (f->written_default != NULL)
+    else if (f->written_default != nullptr)
         pb_interpret_default(b, f);
     uintptr_t key[] = {(uintptr_t)m, (uintptr_t)f->number};
     const struct pb_field *other = map_put(numbers, MAP_KEY(key), f);
-    if (other != NULL)
+    if (other != nullptr)
         pb_fail(b, f->decl.place, "the fields '%.*s' and '%.*s' of %.*s both have the number %d",
                 PB_ARG(other->decl.name), PB_ARG(f->decl.name), PB_ARG(m->decl.full_name),
                 f->number);

@@ -239,7 +239,7 @@ static bool take_escape(struct slice text, size_t *at, struct buffer *out)
         const char *named = memchr(ESCAPES, c, sizeof(ESCAPES) - 1);
         if (c == 'u' || c == 'U')
             return take_character(text, at, c == 'u' ? 4 : 8, out);
-        if (named != NULL)
+        if (named != nullptr)
             value = ESCAPED[named - ESCAPES];
         else if (tolower(c) != 'x' || take_digits(text, at, 16, 2, &value) == 0)
             return false;
@@ -263,9 +263,9 @@ void pb_escape(struct buffer *out, struct slice bytes, bool ascii)
 {
     for (size_t at = 0, size; at < bytes.size; at += MAX(size, 1u)) {
         uint8_t c = bytes.data[at];
-        const char *named = c != '?' ? memchr(ESCAPED, c, sizeof(ESCAPED) - 1) : NULL;
+        const char *named = c != '?' ? memchr(ESCAPED, c, sizeof(ESCAPED) - 1) : nullptr;
         size = ascii && c >= 0x80 ? 0 : utf8_size(bytes.data + at, bytes.size - at);
-        if (named != NULL)
+        if (named != nullptr)
             buffer_printf(out, "\\%c", ESCAPES[named - ESCAPED]);
         else if (size == 0 || c < 0x20 || c == 0x7f)
             buffer_printf(out, "\\%03o", c);

@@ -7,7 +7,7 @@ const struct pb_type_info PB_TYPES[PB_TYPES_COUNT] = {
     [PB_UINT32] = {"uint32", PB_WIRE_VARINT, PB_INT64, 32, false},
     [PB_UINT64] = {"uint64", PB_WIRE_VARINT, PB_INT64, 64, false},
     [PB_BOOL] = {"bool", PB_WIRE_VARINT, PB_INT64, 0, false},
-    [PB_ENUM] = {NULL, PB_WIRE_VARINT, PB_INT64, 32, true},
+    [PB_ENUM] = {nullptr, PB_WIRE_VARINT, PB_INT64, 32, true},
     [PB_SINT32] = {"sint32", PB_WIRE_VARINT, PB_SINT64, 32, true},
     [PB_SINT64] = {"sint64", PB_WIRE_VARINT, PB_SINT64, 64, true},
     [PB_FIXED32] = {"fixed32", PB_WIRE_32, PB_FIXED32, 32, false},
@@ -18,8 +18,8 @@ const struct pb_type_info PB_TYPES[PB_TYPES_COUNT] = {
     [PB_DOUBLE] = {"double", PB_WIRE_64, PB_DOUBLE, 0, false},
     [PB_STRING] = {"string", PB_WIRE_SIZED, PB_BYTES, 0, false},
     [PB_BYTES] = {"bytes", PB_WIRE_SIZED, PB_BYTES, 0, false},
-    [PB_MESSAGE] = {NULL, PB_WIRE_SIZED, PB_MESSAGE, 0, false},
-    [PB_GROUP] = {NULL, PB_WIRE_GROUP, PB_GROUP, 0, false},
+    [PB_MESSAGE] = {nullptr, PB_WIRE_SIZED, PB_MESSAGE, 0, false},
+    [PB_GROUP] = {nullptr, PB_WIRE_GROUP, PB_GROUP, 0, false},
 };
 
 static bool take_group(struct slice *rest, struct pb_item *group)
@@ -86,7 +86,7 @@ void pb_put(struct buffer *out, struct pb_item item)
 
 void pb_put_number(struct buffer *out, int32_t number, int64_t value)
 {
-    pb_put(out, (struct pb_item){number, PB_WIRE_VARINT, (uint64_t)value, NULL});
+    pb_put(out, (struct pb_item){number, PB_WIRE_VARINT, (uint64_t)value, nullptr});
 }
 
 void pb_put_bytes(struct buffer *out, int32_t number, struct slice bytes)

@@ -84,7 +84,7 @@ static bool is_compared(const struct log *log)
 double log_dirty_ratio(struct log *log, int64_t now_ms, int64_t high_watermark)
 {
     int64_t total = 0, dirty = 0, oldest_ms = INT64_MAX;
-    if (log->failed || !log->config.compact_enabled || log->compaction != NULL ||
+    if (log->failed || !log->config.compact_enabled || log->compaction != nullptr ||
         log->uncleanable || is_compared(log) || log->config.tier.enabled)
         return -1;
     size_t count = cleanable_count(log, now_ms, high_watermark);
@@ -144,9 +144,9 @@ struct compaction *compaction_begin(struct log *log, const struct compact_option
 {
     size_t count = cleanable_count(log, now_ms, high_watermark);
     int64_t first_dirty = MAX(log->cleaned_offset, log->start_offset);
-    if (log->failed || log->compaction != NULL || count == 0 ||
+    if (log->failed || log->compaction != nullptr || count == 0 ||
         log->segments.items[count - 1]->end_offset <= first_dirty)
-        return NULL;
+        return nullptr;
     struct compaction *c = mem_zalloc(sizeof(*c));
     c->fs = log->fs;
     c->dir = mem_strdup(log->dir);
@@ -174,13 +174,13 @@ struct compaction *compaction_begin(struct log *log, const struct compact_option
 
 static bool must_stop(const struct compaction *c)
 {
-    return c->options.stop != NULL && c->options.stop(c->options.arg);
+    return c->options.stop != nullptr && c->options.stop(c->options.arg);
 }
 
 /* Whether the new segment has to go, so that appends are not refused. */
 static bool lacks_room(const struct compaction *c)
 {
-    int64_t free_bytes = c->cleaned != NULL ? c->fs->free_bytes(c->fs->arg, c->dir) : -1;
+    int64_t free_bytes = c->cleaned != nullptr ? c->fs->free_bytes(c->fs->arg, c->dir) : -1;
     return free_bytes >= 0 && free_bytes - (int64_t)c->out.size < c->spared_bytes;
 }
 
@@ -189,7 +189,7 @@ static void throttle(struct compaction *c)
 {
     const _Atomic int64_t *wanted = c->options.bytes_per_second;
     int64_t bytes = c->stats.bytes_read + c->stats.bytes_written;
-    while (wanted != NULL && !must_stop(c)) {
+    while (wanted != nullptr && !must_stop(c)) {
         int64_t rate = atomic_load(wanted);
         int64_t now_us = clock_monotonic_us();
         if (rate != c->paced_rate) {
@@ -204,7 +204,7 @@ static void throttle(struct compaction *c)
         if (wait_us < PAUSE_MIN_US)
             return;
         struct timespec pause = {.tv_nsec = (long)MIN(wait_us, PAUSE_MAX_US) * 1000};
-        nanosleep(&pause, NULL);
+        nanosleep(&pause, nullptr);
     }
 }
 
@@ -376,11 +376,11 @@ static int clean_batch(struct compaction *c, struct slice batch, const struct ba
 
 static void drop_cleaned(struct compaction *c)
 {
-    if (c->cleaned != NULL && segment_remove(c->cleaned) != 0)
+    if (c->cleaned != nullptr && segment_remove(c->cleaned) != 0)
         LOG_WARN("could not remove what compaction wrote",
                  "segment=%s next=\"it is deleted at the next start\"", c->cleaned->path);
     segment_unref(c->cleaned);
-    c->cleaned = NULL;
+    c->cleaned = nullptr;
     buffer_clear(&c->out);
 }
 
@@ -445,7 +445,7 @@ static enum error_code swap_failed(struct compaction *c, struct log *log, int er
     c->given_up = true;
     if (noted) {
         segment_unref(c->cleaned);
-        c->cleaned = NULL;
+        c->cleaned = nullptr;
         return log_half_done(log, "swap compacted segment", err);
     }
     drop_cleaned(c);
@@ -484,7 +484,7 @@ static void swap_in_memory(struct compaction *c, struct log *log)
         vec_remove(&log->segments, at);
     }
     vec_insert(&log->segments, at, c->cleaned);
-    c->cleaned = NULL;
+    c->cleaned = nullptr;
 }
 
 /* Other threads may use the log during each sync. So files and memory change between two syncs. */
@@ -519,17 +519,17 @@ enum error_code compaction_swap(struct compaction *c, struct log *log)
 
 void compaction_end(struct compaction *c, struct log *log, struct compact_stats *stats)
 {
-    bool done = !c->given_up && c->group_end > 0 && c->cleaned == NULL &&
+    bool done = !c->given_up && c->group_end > 0 && c->cleaned == nullptr &&
                 (c->group_end == c->parts.count ||
                  c->parts.items[c->group_end].segment->base_offset >= c->filter.map_end_offset);
     /* If the log was truncated meanwhile, log->compaction is not `c`. There is no damage then: the
      * bytes were only removed. */
-    if (log != NULL && log->compaction == c) {
+    if (log != nullptr && log->compaction == c) {
         log->uncleanable = log->uncleanable || c->damaged;
         /* Without the file, all that is clean would count as purged. */
         if (done && log_purges_note(log, 0) == 0)
             log->cleaned_offset = MAX(log->cleaned_offset, c->filter.map_end_offset);
-        log->compaction = NULL;
+        log->compaction = nullptr;
     }
     *stats = c->stats;
     drop_cleaned(c);

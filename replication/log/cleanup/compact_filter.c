@@ -11,7 +11,7 @@ static bool is_last_of_producer(const struct compact_filter *f, const struct bat
     if (!batch_has_producer(h))
         return false;
     const struct compact_producer *p = map_find(f->producers, MAP_KEY(id));
-    if (p == NULL)
+    if (p == nullptr)
         return false;
     if (p->last_offset >= 0)
         return batch_last_offset(h) == p->last_offset;

@@ -36,7 +36,7 @@ static void meet_up_to(struct compact_txns *t, int64_t offset)
     for (; t->next < t->aborted.count && t->aborted.items[t->next].first_offset <= offset;
          t->next++) {
         struct aborted_txn txn = t->aborted.items[t->next];
-        if (map_find(&t->ongoing_aborted, MAP_KEY(txn.producer_id)) != NULL)
+        if (map_find(&t->ongoing_aborted, MAP_KEY(txn.producer_id)) != nullptr)
             continue;
         struct compact_aborted *ongoing = mem_zalloc(sizeof(*ongoing));
         ongoing->txn = txn;
@@ -51,11 +51,11 @@ bool compact_txns_data(struct compact_txns *t, const struct batch_header *h)
     if (!batch_is_transactional(h))
         return false;
     struct compact_aborted *ongoing = map_find(&t->ongoing_aborted, MAP_KEY(id));
-    if (ongoing != NULL)
+    if (ongoing != nullptr)
         ongoing->met = true;
     else
         map_put(&t->ongoing_committed, MAP_KEY(id), t);
-    return ongoing != NULL;
+    return ongoing != nullptr;
 }
 
 bool compact_txns_control(struct compact_txns *t, const struct batch_header *h, struct slice batch,
@@ -70,11 +70,11 @@ bool compact_txns_control(struct compact_txns *t, const struct batch_header *h, 
     if (batch_control_decode(batch, &marker) != 0)
         return false;
     if (marker.type == CONTROL_COMMIT)
-        return map_remove(&t->ongoing_committed, MAP_KEY(id)) == NULL;
+        return map_remove(&t->ongoing_committed, MAP_KEY(id)) == nullptr;
     if (marker.type != CONTROL_ABORT)
         return false;
     struct compact_aborted *ongoing = map_remove(&t->ongoing_aborted, MAP_KEY(id));
-    bool met = ongoing != NULL && ongoing->met;
+    bool met = ongoing != nullptr && ongoing->met;
     if (met)
         *retained = ongoing->txn;
     free(ongoing);

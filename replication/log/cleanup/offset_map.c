@@ -89,14 +89,14 @@ static struct offset_map_slot *slot_of(const struct offset_map *m, struct slice 
             return slot;
         at = at + 1 == m->slots_count ? 0 : at + 1;
     }
-    return NULL;
+    return nullptr;
 }
 
 void offset_map_put(struct offset_map *m, struct slice key, int64_t offset)
 {
     uint64_t hash[2];
     struct offset_map_slot *slot = slot_of(m, key, hash);
-    CHECK(slot != NULL);
+    CHECK(slot != nullptr);
     m->count += slot->offset < 0;
     *slot = (struct offset_map_slot){{hash[0], hash[1]}, offset};
 }
@@ -105,5 +105,5 @@ int64_t offset_map_find(const struct offset_map *m, struct slice key)
 {
     uint64_t hash[2];
     const struct offset_map_slot *slot = slot_of(m, key, hash);
-    return slot != NULL ? slot->offset : -1;
+    return slot != nullptr ? slot->offset : -1;
 }

@@ -73,7 +73,7 @@ static const char *reason_to_go(const struct log *log, const struct segment *seg
         return "time";
     if (limits.bytes >= 0 && size_bytes - seg->size >= limits.bytes)
         return "size";
-    return NULL;
+    return nullptr;
 }
 
 int64_t log_due_end(const struct log *log, struct log_limits limits, int64_t now_ms, bool rolls)
@@ -83,7 +83,7 @@ int64_t log_due_end(const struct log *log, struct log_limits limits, int64_t now
     bool has_enough = limits.bytes >= 0 && size_bytes >= limits.bytes;
     int64_t end_offset = has_enough ? log_first_base_offset(log) : 0;
     FOR_EACH (seg, log->segments.items, log->segments.count - 1) {
-        if (reason_to_go(log, *seg, now_ms, size_bytes, limits) == NULL)
+        if (reason_to_go(log, *seg, now_ms, size_bytes, limits) == nullptr)
             return end_offset;
         size_bytes -= (*seg)->size;
         end_offset = (*seg)->end_offset;
@@ -128,7 +128,7 @@ int log_retain(struct log *log, int64_t now_ms, int64_t end_offset_max, struct l
         const struct segment *seg = log->segments.items[0];
         int64_t size = seg->size, base = seg->base_offset;
         const char *reason = reason_to_go(log, seg, now_ms, size_bytes, limits);
-        if (reason == NULL || seg->end_offset > end_offset_max ||
+        if (reason == nullptr || seg->end_offset > end_offset_max ||
             seg->end_offset > log->flushed_end_offset)
             break;
         if (log->config.tier.enabled)

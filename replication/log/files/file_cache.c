@@ -39,7 +39,7 @@ struct file_cache *file_cache_new(const struct fs *fs, int open_max)
     cache->open_max = open_max;
     atomic_init(&cache->refs, 1);
     mutex_init_brief(&cache->lock);
-    pthread_cond_init(&cache->synced, NULL);
+    pthread_cond_init(&cache->synced, nullptr);
     list_init(&cache->kept);
     list_init(&cache->idle_dirty);
     return cache;
@@ -53,7 +53,7 @@ struct file_cache *file_cache_ref(struct file_cache *cache)
 
 void file_cache_unref(struct file_cache *cache)
 {
-    if (cache == NULL || atomic_fetch_sub_explicit(&cache->refs, 1, memory_order_acq_rel) > 1)
+    if (cache == nullptr || atomic_fetch_sub_explicit(&cache->refs, 1, memory_order_acq_rel) > 1)
         return;
     mutex_deinit(&cache->lock);
     pthread_cond_destroy(&cache->synced);
@@ -71,7 +71,7 @@ int file_cache_open_count(struct file_cache *cache)
 
 static const struct fs *fs_of(const struct file_cache *cache, const struct cached_file *f)
 {
-    return f->fs != NULL ? f->fs : &cache->fs;
+    return f->fs != nullptr ? f->fs : &cache->fs;
 }
 
 static void close_unlocked(struct file_cache *cache, const struct fs *fs, struct fs_file file)
@@ -140,7 +140,7 @@ static void sync_unlocked(struct file_cache *cache, struct cached_file *f) HOLDS
         close_unlocked(cache, fs, file);
         return;
     }
-    f->syncing = NULL;
+    f->syncing = nullptr;
     pthread_cond_broadcast(&cache->synced);
     note_error(f, err);
     if (!users_add_above(f, 1, -1))
@@ -172,7 +172,7 @@ static struct cached_file *dirty_find(struct file_cache *cache, const struct fs 
     LIST_FOR_EACH (f, &cache->idle_dirty, struct cached_file, link)
         if (fs_of(cache, f) == fs)
             return f;
-    return NULL;
+    return nullptr;
 }
 
 /* Syncs only files of `fs`, because another disk may hang. */
@@ -180,7 +180,7 @@ static void evict_now(struct file_cache *cache, const struct fs *fs, int open_ma
     HOLDS(cache->lock)
 {
     for (struct cached_file *f;
-         close_clean(cache, open_max) && (f = dirty_find(cache, fs)) != NULL;)
+         close_clean(cache, open_max) && (f = dirty_find(cache, fs)) != nullptr;)
         sync_unlocked(cache, f);
 }
 
@@ -206,7 +206,7 @@ static void eviction_run(void *arg)
 
 static void evict_later(struct file_cache *cache, const struct fs *fs) HOLDS(cache->lock)
 {
-    if (fs->later == NULL || evictor_find(cache, fs) < cache->evictors.count)
+    if (fs->later == nullptr || evictor_find(cache, fs) < cache->evictors.count)
         return;
     struct eviction *e = mem_alloc(sizeof(*e));
     *e = (struct eviction){file_cache_ref(cache), fs};
@@ -223,7 +223,7 @@ static void evict(struct file_cache *cache, const struct fs *fs, int open_max) H
                 fs_of(cache, CONTAINER_OF(cache->idle_dirty.next, struct cached_file, link)));
     evict_later(cache, fs);
     waiting_allow_begin();
-    evict_now(cache, fs, fs->later != NULL ? open_max + open_max / 2 : open_max);
+    evict_now(cache, fs, fs->later != nullptr ? open_max + open_max / 2 : open_max);
     waiting_allow_end();
 }
 
@@ -302,7 +302,7 @@ void file_cache_remove(struct file_cache *cache, struct cached_file *f)
 {
     mutex_lock(&cache->lock);
     list_remove(&f->link);
-    if (f->syncing != NULL)
+    if (f->syncing != nullptr)
         f->syncing->orphaned = true;
     else if (f->file.fd >= 0)
         close_file(cache, f);
@@ -320,7 +320,7 @@ int file_cache_settle(struct file_cache *cache, struct cached_file *f)
 {
     bool unlocked = waiting_begin(WAITING_SURELY);
     mutex_lock(&cache->lock);
-    while (f->syncing != NULL)
+    while (f->syncing != nullptr)
         pthread_cond_wait(&cache->synced, &cache->lock.m);
     if (f->dirty) /* then it is open */
         sync_unlocked(cache, f);

@@ -47,7 +47,8 @@ int fs_error_final(int err)
 static int open_fd(struct file_cache *files, const char *path, int flags)
 {
     int fd = open(path, flags | O_CLOEXEC, 0644);
-    if (fd < 0 && (errno == EMFILE || errno == ENFILE) && files != NULL && file_cache_spare(files))
+    if (fd < 0 && (errno == EMFILE || errno == ENFILE) && files != nullptr &&
+        file_cache_spare(files))
         fd = open(path, flags | O_CLOEXEC, 0644);
     return fd >= 0 ? fd : -errno;
 }
@@ -255,7 +256,7 @@ static int real_list(void *arg, const char *path, int (*each)(void *each_arg, co
     if (fd < 0)
         return fd;
     DIR *dir = fdopendir(fd);
-    if (dir == NULL) {
+    if (dir == nullptr) {
         int err = -errno;
         close(fd);
         return err;
@@ -263,7 +264,7 @@ static int real_list(void *arg, const char *path, int (*each)(void *each_arg, co
 
     /* Only errno tells an error from the end, and the loop's body may set it. */
     struct dirent *entry;
-    while (errno = 0, (entry = readdir(dir)) != NULL)
+    while (errno = 0, (entry = readdir(dir)) != nullptr)
         if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0)
             vec_push(&names, mem_strdup(entry->d_name));
     int err = -errno;
@@ -352,12 +353,12 @@ const struct fs fs_real = {
 int fs_read_text(const struct fs *fs, const char *path, char **text, size_t size_max)
 {
     struct fs_file file;
-    *text = NULL;
+    *text = nullptr;
     int err = fs->open(fs->arg, path, FS_READ, &file);
     if (err != 0)
         return err;
 
-    char *content = NULL;
+    char *content = nullptr;
     int64_t size = fs->size(fs->arg, file);
     if (size < 0) {
         err = (int)size;
@@ -463,8 +464,8 @@ int fs_make_path(const char *dir, unsigned mode)
         bool made = mkdir(path, mode) == 0;
         if (!made && errno != EEXIST)
             return -errno;
-        if (made || fs_real.list(NULL, path, refuse_any, NULL) == 0)
-            err = SYNC(NEW_FOLDER, fs_real.sync_dir(NULL, parent));
+        if (made || fs_real.list(nullptr, path, refuse_any, nullptr) == 0)
+            err = SYNC(NEW_FOLDER, fs_real.sync_dir(nullptr, parent));
         if (!made && (err == -EACCES || err == -EINVAL))
             err = 0;
     }
@@ -474,7 +475,7 @@ int fs_make_path(const char *dir, unsigned mode)
 void fs_folder_of(const char *path, char folder[FS_PATH_MAX])
 {
     const char *slash = strrchr(path, '/');
-    if (slash == NULL)
+    if (slash == nullptr)
         snprintf(folder, FS_PATH_MAX, ".");
     else
         snprintf(folder, FS_PATH_MAX, "%.*s", slash == path ? 1 : (int)(slash - path), path);
@@ -489,7 +490,7 @@ int fs_write_at(const struct fs *fs, struct fs_file file, const void *data, size
 
 void fs_write_out(const struct fs *fs, struct fs_file file, int64_t position, int64_t size)
 {
-    if (fs->write_out != NULL && size > 0)
+    if (fs->write_out != nullptr && size > 0)
         fs->write_out(fs->arg, file, position, size);
 }
 

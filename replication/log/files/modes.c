@@ -41,7 +41,7 @@ void modes_close(const char *path, int levels)
         (st.st_mode & S_ISVTX) != 0)
         return;
     if (S_ISDIR(st.st_mode) && levels > 0)
-        (void)!fs_real.list(NULL, path, close_entry,
+        (void)!fs_real.list(nullptr, path, close_entry,
                             &(struct closing){.dir = path, .levels = levels - 1});
     (void)chmod(path, st.st_mode & ALLPERMS & ~(mode_t)S_IRWXO);
 }
@@ -61,8 +61,8 @@ void modes_close_log_dir(const char *dir)
     struct closing c = {.dir = dir, .levels = LOG_DIR_LEVELS};
     if (stat(dir, &st) != 0 || (st.st_mode & S_IRWXO) == 0)
         return;
-    CHECK(regex_new(REGEX_NAMES, SLICE(OWN_NAMES), &c.own, NULL) == 0);
-    if (fs_real.list(NULL, dir, close_own, &c) == 0 && !c.is_shared)
+    CHECK(regex_new(REGEX_NAMES, SLICE(OWN_NAMES), &c.own, nullptr) == 0);
+    if (fs_real.list(nullptr, dir, close_own, &c) == 0 && !c.is_shared)
         modes_close(dir, 0);
     regex_free(c.own);
 }

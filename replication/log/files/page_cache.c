@@ -25,7 +25,7 @@ void page_cache_only_begin(struct page_miss *miss)
 
 void page_cache_only_end(void)
 {
-    only_cached = NULL;
+    only_cached = nullptr;
 }
 
 static ssize_t read_cached(int fd, void *out, size_t size, int64_t position)
@@ -36,7 +36,7 @@ static ssize_t read_cached(int fd, void *out, size_t size, int64_t position)
 ssize_t page_cache_read(int fd, void *out, size_t size, int64_t position)
 {
     struct page_miss *miss = only_cached;
-    if (miss == NULL)
+    if (miss == nullptr)
         return pread(fd, out, size, position);
     ssize_t n = read_cached(fd, out, size, position);
     if (n > 0)
@@ -56,7 +56,7 @@ static bool is_resident(int fd, int64_t position, int64_t size)
 {
     int64_t page = sysconf(_SC_PAGESIZE), from = position / page * page;
     int64_t length = position + size - from;
-    char *mapped = mmap(NULL, (size_t)length, PROT_READ, MAP_SHARED, fd, from);
+    char *mapped = mmap(nullptr, (size_t)length, PROT_READ, MAP_SHARED, fd, from);
     if (mapped == MAP_FAILED)
         return true;
     bool all = true;

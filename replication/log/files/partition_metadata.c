@@ -29,13 +29,13 @@ static int load(const struct fs *fs, const char *dir, struct uuid *topic_id, int
         return err;
     const char *at = strstr(text, KEY);
     const size_t size = UUID_TEXT_SIZE - 1;
-    if (at == NULL || strlen(at + strlen(KEY)) < size ||
+    if (at == nullptr || strlen(at + strlen(KEY)) < size ||
         uuid_from_text(slice_of(at + strlen(KEY), size), topic_id) != 0)
         err = -EBADMSG;
-    const char *made = err == 0 ? strstr(at, KEY_MADE) : NULL;
-    if (made != NULL)
-        *made_ms = strtoll(made + strlen(KEY_MADE), NULL, 10);
-    *foreign = *made_ms == 0 || strstr(text, LINE_FOREIGN) != NULL;
+    const char *made = err == 0 ? strstr(at, KEY_MADE) : nullptr;
+    if (made != nullptr)
+        *made_ms = strtoll(made + strlen(KEY_MADE), nullptr, 10);
+    *foreign = *made_ms == 0 || strstr(text, LINE_FOREIGN) != nullptr;
     free(text);
     return err;
 }
@@ -128,7 +128,7 @@ void partition_folder_name(const char *dir, struct uuid topic_id, const char *en
     const char *slash = strrchr(dir, '/');
     const char *topic = slash ? slash + 1 : dir;
     const char *dash = strrchr(topic, '-');
-    if (dash == NULL)
+    if (dash == nullptr)
         dash = topic + strlen(topic);
     size_t room = NAME_MAX - strlen(dash) - strlen(".") - strlen(id) - strlen(ending);
     size_t topic_size = MIN((size_t)(dash - topic), room);
@@ -205,7 +205,7 @@ int partition_folder_set_aside(const struct fs *fs, const char *dir, struct uuid
 {
     char parent[FS_PATH_MAX];
     aside[0] = '\0';
-    int err = fs->list(fs->arg, dir, nothing, NULL);
+    int err = fs->list(fs->arg, dir, nothing, nullptr);
     if (err == -ENOENT)
         return 0;
     if (err == 0)

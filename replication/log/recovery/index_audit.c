@@ -65,16 +65,16 @@ static void audit_txns(struct index_audit *a, const struct batch_header *h, stru
     struct control_record marker;
     int64_t id = h->producer_id;
     const struct aborted_txn *txn =
-        a->next_aborted < a->aborted.count ? &a->aborted.items[a->next_aborted] : NULL;
+        a->next_aborted < a->aborted.count ? &a->aborted.items[a->next_aborted] : nullptr;
     if (!batch_is_control(h)) {
-        if (batch_is_transactional(h) && map_find(&a->open, MAP_KEY(id)) == NULL)
+        if (batch_is_transactional(h) && map_find(&a->open, MAP_KEY(id)) == nullptr)
             map_put(&a->open, MAP_KEY(id),
                     (void *)(intptr_t)(h->base_offset - a->seg->base_offset + 1));
         return;
     }
     int64_t first = (intptr_t)map_remove(&a->open, MAP_KEY(id)) - 1; /* -1: none */
     bool aborts = batch_control_decode(batch, &marker) == 0 && marker.type == CONTROL_ABORT;
-    bool listed = txn != NULL && txn->last_offset == h->base_offset;
+    bool listed = txn != nullptr && txn->last_offset == h->base_offset;
     a->next_aborted += listed;
     if (listed)
         a->txns_wrong |= !aborts || txn->producer_id != id ||
@@ -144,7 +144,7 @@ int index_rebuild_swap(struct log *log, struct segment *seg, const struct segmen
 
 enum error_code log_replay_from(struct log *log, const struct segment *seg, int64_t now_ms)
 {
-    log->compaction = NULL; /* it was planned with the old state */
+    log->compaction = nullptr; /* it was planned with the old state */
     size_t first = log_segment_floor(log, seg->base_offset), end = log->segments.count;
     waiting_allow_begin(); /* this is rare, and reads all these segments with the lock anyway */
     int err = hidden_indexes_hide(log, first, end);

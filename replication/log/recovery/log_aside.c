@@ -54,7 +54,7 @@ int log_aside_make_at(const struct log *log, int64_t offset, char aside[FS_PATH_
             snprintf(count, sizeof(count), "-%d", i);
         snprintf(ending, sizeof(ending), "-at-%" PRId64 "%s-stray", offset, count);
         partition_folder_name(log->dir, log->topic_id, ending, aside);
-        used = log->fs->list(log->fs->arg, aside, any_name, NULL);
+        used = log->fs->list(log->fs->arg, aside, any_name, nullptr);
     }
     return used == -ENOENT ? log->fs->make_dir(log->fs->arg, aside) : used;
 }

@@ -570,7 +570,7 @@ enum error_code log_open(const char *dir, const struct fs *fs, const struct log_
                          struct log **out)
 {
     char path[FS_PATH_MAX];
-    *out = NULL;
+    *out = nullptr;
     struct log *log = mem_zalloc(sizeof(*log));
     log->fs = fs;
     log->dir = mem_strdup(dir);
@@ -587,7 +587,7 @@ enum error_code log_open(const char *dir, const struct fs *fs, const struct log_
         log_close(log);
         return log_open(dir, fs, config, topic_id, clean, recovery_point, now_ms, out);
     }
-    log->config.canceled = NULL;
+    log->config.canceled = nullptr;
     log->config.identified = log->config.salvage = false;
     if (err == ERR_KAFKA_STORAGE_ERROR && !log->failed && fs_is_short(log->refused))
         err = ERR_REPLICA_NOT_AVAILABLE;

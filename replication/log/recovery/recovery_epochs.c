@@ -96,7 +96,7 @@ static int replay_epoch(void *arg, const struct log_found *found)
 {
     struct replay *replay = arg;
     struct log *log = replay->log;
-    int32_t latest = epochs_latest(&log->epochs, NULL);
+    int32_t latest = epochs_latest(&log->epochs, nullptr);
     if (found->header.leader_epoch > latest)
         (void)epochs_note(&log->epochs, found->header.leader_epoch, replay->end_before);
     log->epochs_unsure |= found->header.leader_epoch < latest;

@@ -51,7 +51,7 @@ static bool lacks_segment(const struct look *k, int64_t base)
 static int metadata_compare(struct look *k)
 {
     const struct layout *l = k->r->layout;
-    char path[PATH_SIZE], *text = NULL;
+    char path[PATH_SIZE], *text = nullptr;
     path_of(k->r, LOG_METADATA_FILE, path);
     int err = fs_read_text(k->r->fs, path, &text, LAYOUT_TEXT_BYTES_MAX);
     k->is_same = err == 0 && strcmp(text, l->metadata) == 0;
@@ -189,7 +189,7 @@ static int note_batches(struct epochs *e, struct segment *seg, int64_t position,
     if (seg->size < 0)
         return (int)seg->size;
     for (; (found = segment_header_at(seg, position, &h)) > 0; position += batch_size(&h)) {
-        bool is_new = h.leader_epoch > epochs_latest(e, NULL);
+        bool is_new = h.leader_epoch > epochs_latest(e, nullptr);
         int err = h.base_offset < *end ? -EBADMSG : 0;
         if (err == 0 && is_new)
             err = segment_check_batch(seg, position, &h);

@@ -72,7 +72,7 @@ static int walk_batches(struct walk *w, struct segment *seg, int64_t end_offset_
         if (err == 0 &&
             (w->survey->checksums || epochs_contradict(&w->epochs, w->start_offset, &h)))
             err = segment_check_crc(seg, w->at.position, &h, w->chunk);
-        if (err == 0 && canceled != NULL && atomic_load(canceled))
+        if (err == 0 && canceled != nullptr && atomic_load(canceled))
             err = -ECANCELED;
         if (err != 0)
             return err;

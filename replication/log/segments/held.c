@@ -31,7 +31,7 @@ static bool piece_extend(struct segment *seg, const uint8_t *bytes, size_t size)
 {
     mutex_lock(&seg->lock);
     struct held_piece *piece = seg->held;
-    bool fits = piece != NULL && size <= (size_t)(HELD_PIECE_BYTES - piece->size);
+    bool fits = piece != nullptr && size <= (size_t)(HELD_PIECE_BYTES - piece->size);
     if (fits) {
         memcpy(piece->bytes + piece->size, bytes, size);
         piece->size += (int32_t)size;
@@ -64,11 +64,11 @@ bool held_append(struct segment *seg, const uint8_t *bytes, size_t size)
 
 bool held_read(struct segment *seg, int64_t position, int32_t size, struct file_range *out)
 {
-    if (atomic_load(&seg->held) == NULL)
+    if (atomic_load(&seg->held) == nullptr)
         return false;
     mutex_lock(&seg->lock);
     struct held_piece *piece = seg->held;
-    bool has = piece != NULL && position >= piece->position &&
+    bool has = piece != nullptr && position >= piece->position &&
                position + size <= piece->position + piece->size;
     if (has) {
         atomic_fetch_add(&piece->refs, 1);
@@ -85,11 +85,11 @@ bool held_read(struct segment *seg, int64_t position, int32_t size, struct file_
 
 int64_t held_unwritten_from(struct segment *seg)
 {
-    if (atomic_load(&seg->held) == NULL)
+    if (atomic_load(&seg->held) == nullptr)
         return INT64_MAX;
     mutex_lock(&seg->lock);
     const struct held_piece *piece = seg->held;
-    bool lacks = piece != NULL && piece->written < piece->size;
+    bool lacks = piece != nullptr && piece->written < piece->size;
     int64_t from = lacks ? piece->position + piece->written : INT64_MAX;
     mutex_unlock(&seg->lock);
     return from;
@@ -98,7 +98,7 @@ int64_t held_unwritten_from(struct segment *seg)
 /* A write that fails half way leaves a torn end, which the next write or a replay completes. */
 static int piece_write(struct segment *seg, struct held_piece *piece) HOLDS(seg->lock)
 {
-    if (piece == NULL || piece->written == piece->size)
+    if (piece == nullptr || piece->written == piece->size)
         return 0;
     int err = fs_write_at(seg->fs, seg->log.file, piece->bytes + piece->written,
                           (size_t)(piece->size - piece->written), piece->position + piece->written);
@@ -110,13 +110,13 @@ static int piece_write(struct segment *seg, struct held_piece *piece) HOLDS(seg-
 
 static int piece_settle(struct segment *seg, bool writes, bool ends)
 {
-    if (atomic_load(&seg->held) == NULL)
+    if (atomic_load(&seg->held) == nullptr)
         return 0;
     mutex_lock(&seg->lock);
     int err = writes ? piece_write(seg, seg->held) : 0;
-    struct held_piece *ended = ends && err == 0 ? atomic_exchange(&seg->held, NULL) : NULL;
+    struct held_piece *ended = ends && err == 0 ? atomic_exchange(&seg->held, nullptr) : nullptr;
     mutex_unlock(&seg->lock);
-    if (ended != NULL) {
+    if (ended != nullptr) {
         piece_unref(ended);
         segment_release(seg);
     }

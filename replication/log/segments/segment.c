@@ -33,9 +33,9 @@ struct segment *segment_new_with(const struct fs *fs, const char *folder, int64_
     seg->path = mem_strdup(path);
     seg->ending = ending;
     seg->base_offset = seg->end_offset = base_offset;
-    seg->files = fs->files != NULL ? file_cache_ref(fs->files) : file_cache_new(fs, 1);
+    seg->files = fs->files != nullptr ? file_cache_ref(fs->files) : file_cache_new(fs, 1);
     seg->log.file = FS_FILE_NONE;
-    seg->log.fs = fs->files != NULL ? fs : NULL;
+    seg->log.fs = fs->files != nullptr ? fs : nullptr;
     seg->max_timestamp = seg->max_timestamp_offset = seg->first_timestamp = -1;
     mutex_init_brief(&seg->lock);
     atomic_init(&seg->refs, 1);
@@ -76,7 +76,7 @@ void segment_ref(struct segment *seg)
 
 void segment_unref(struct segment *seg)
 {
-    if (seg == NULL || atomic_fetch_sub_explicit(&seg->refs, 1, memory_order_acq_rel) > 1)
+    if (seg == nullptr || atomic_fetch_sub_explicit(&seg->refs, 1, memory_order_acq_rel) > 1)
         return;
     held_drop(seg);
     mutex_deinit(&seg->lock);

@@ -36,7 +36,7 @@ static void read_release(const struct cold_read *c)
 
 static bool range_is_cached(const struct file_range *range)
 {
-    return range->size == 0 || range->bytes != NULL ||
+    return range->size == 0 || range->bytes != nullptr ||
            page_cache_has(range->fd, range->position, range->size);
 }
 
@@ -47,7 +47,7 @@ static void note(struct cold_reads **cold, struct cold_read c)
         read_release(&c);
         return;
     }
-    if (*cold == NULL)
+    if (*cold == nullptr)
         *cold = mem_zalloc(sizeof(**cold));
     atomic_fetch_add(&ENTRY(c.r)->refs, 1);
     (*cold)->bytes += c.read.range.size;
@@ -77,7 +77,7 @@ enum error_code cold_reads_try(struct cold_reads **cold, struct replica *r,
 
 int64_t cold_reads_bytes(const struct cold_reads *cold)
 {
-    return cold != NULL ? cold->bytes : 0;
+    return cold != nullptr ? cold->bytes : 0;
 }
 
 int cold_reads_dir(const struct cold_reads *cold)
@@ -123,7 +123,7 @@ static void read_load(struct cold_read *c)
 
 void cold_reads_load(struct cold_reads *cold)
 {
-    if (cold == NULL)
+    if (cold == nullptr)
         return;
     FOR_EACH (c, cold->reads.items, (ptrdiff_t)cold->reads.count)
         if (c->read.range.size <= AHEAD_BYTES_MAX)

@@ -14,7 +14,7 @@ static enum error_code check_role(struct replica *r, int32_t current_leader_epoc
     HOLDS(r->lock)
 {
     const struct partition *p = r->partition;
-    if (p == NULL)
+    if (p == nullptr)
         return state_is_removed(ENTRY(r)->state) ? ERR_NOT_LEADER_OR_FOLLOWER
                                                  : ERR_KAFKA_STORAGE_ERROR;
     return any_role ? partition_check_readable(p, current_leader_epoch)
@@ -25,7 +25,7 @@ static enum error_code check_role(struct replica *r, int32_t current_leader_epoc
  * ERR_CORRUPT_MESSAGE, but another replica may lead in a moment. */
 static enum error_code after_read(struct replica *r, enum error_code err) HOLDS(r->lock)
 {
-    if (r->partition != NULL && log_take_suspicion(partition_log(r->partition)))
+    if (r->partition != nullptr && log_take_suspicion(partition_log(r->partition)))
         atomic_store(&ENTRY(r)->owner->scrub_now, true);
     return err == ERR_CORRUPT_MESSAGE ? ERR_KAFKA_STORAGE_ERROR : err;
 }
@@ -48,7 +48,7 @@ static enum error_code read_locked(struct replica *r, const struct replica_read 
         return err;
     /* No request can wait for a failing replica, so a Fetch that finds nothing would spin. */
     if (ENTRY(r)->state == REPLICA_FAILING ||
-        (in->aborted != NULL && log_is_doubted(partition_log(p))))
+        (in->aborted != nullptr && log_is_doubted(partition_log(p))))
         return ERR_KAFKA_STORAGE_ERROR;
     *better = better_of(p, in);
     int32_t bytes_max = *better >= 0 ? -1 : in->bytes_max;
@@ -65,7 +65,7 @@ static enum error_code read_locked(struct replica *r, const struct replica_read 
         out->tier_loads = ENTRY(r)->tier_loads;
         return tier_read(ENTRY(r)->owner->tier, p, &wish, out);
     }
-    if (err == ERR_NONE && in->aborted != NULL && out->log.range.size > 0)
+    if (err == ERR_NONE && in->aborted != nullptr && out->log.range.size > 0)
         log_each_aborted(partition_log(p), in->offset, log_read_end_offset(&out->log), in->aborted,
                          in->arg);
     return err;
@@ -141,7 +141,7 @@ enum error_code replica_each_producer(struct replica *r,
                                       void *arg)
 {
     mutex_lock(&r->lock);
-    bool online = r->partition != NULL;
+    bool online = r->partition != nullptr;
     if (online)
         log_each_producer(partition_log(r->partition), each, arg);
     mutex_unlock(&r->lock);
@@ -161,10 +161,10 @@ static bool replica_is_truncating(const struct replica *r)
 struct replica *replicas_find_usable(struct replicas *rs, struct uuid topic_id, int32_t index)
 {
     struct replica *r = replicas_find(rs, topic_id, index);
-    if (r == NULL || !replica_is_truncating(r))
+    if (r == nullptr || !replica_is_truncating(r))
         return r;
     replica_unref(r);
-    return NULL;
+    return nullptr;
 }
 
 bool replica_fetch_position(struct replica *r, int32_t leader, struct fetcher_position *out)
@@ -173,17 +173,19 @@ bool replica_fetch_position(struct replica *r, int32_t leader, struct fetcher_po
         return false;
     mutex_lock(&r->lock);
     struct partition *p = r->partition;
-    bool follows = p != NULL && partition_leader(p) == leader && partition_durable_position(p, out);
+    bool follows =
+        p != nullptr && partition_leader(p) == leader && partition_durable_position(p, out);
     mutex_unlock(&r->lock);
     return follows;
 }
 
 enum error_code replica_ask(struct replica *r, replica_check *check, void *arg)
 {
-    if (r == NULL)
+    if (r == nullptr)
         return ERR_NOT_LEADER_OR_FOLLOWER;
     mutex_lock(&r->lock);
-    enum error_code err = r->partition != NULL ? check(arg, r->partition) : ERR_KAFKA_STORAGE_ERROR;
+    enum error_code err =
+        r->partition != nullptr ? check(arg, r->partition) : ERR_KAFKA_STORAGE_ERROR;
     mutex_unlock(&r->lock);
     return err;
 }

@@ -16,7 +16,7 @@ void replicas_set_tier(struct replicas *rs, struct tier_reader *reader)
 void replicas_tier_loaded(struct replicas *rs, struct uuid topic_id, int32_t index)
 {
     struct replica *r = replicas_find(rs, topic_id, index);
-    if (r == NULL)
+    if (r == nullptr)
         return;
     mutex_lock(&r->lock);
     ENTRY(r)->tier_loads++;
@@ -74,7 +74,7 @@ enum error_code replica_list_offset_waiting(struct replica *r, int64_t timestamp
 int64_t replica_tail(struct replica *r, struct buffer *producers)
 {
     mutex_lock(&r->lock);
-    bool leads = r->partition != NULL && partition_role(r->partition) == PARTITION_LEADER;
+    bool leads = r->partition != nullptr && partition_role(r->partition) == PARTITION_LEADER;
     int64_t offset = leads ? partition_tail(r->partition, producers) : -1;
     mutex_unlock(&r->lock);
     return offset;

@@ -47,7 +47,7 @@ static void count_call(const char *name)
     long counted_##name(long a, long b, long c, long d, long e, long f)                            \
     {                                                                                              \
         static any_function *next;                                                                 \
-        next = next != NULL ? next : dlsym(RTLD_NEXT, #name);                                      \
+        next = next != nullptr ? next : dlsym(RTLD_NEXT, #name);                                   \
         if (is_in_world)                                                                           \
             return next(a, b, c, d, e, f);                                                         \
         before;                                                                                    \
@@ -136,11 +136,11 @@ __attribute__((constructor)) static void begin(void)
     int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     if (fd < 0 || ftruncate(fd, sizeof(*own)) != 0)
         abort();
-    own = mmap(NULL, sizeof(*own), PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+    own = mmap(nullptr, sizeof(*own), PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
     if (own == MAP_FAILED)
         abort();
     close(fd);
     int (*set)(void *, void *, void *) = dlsym(RTLD_DEFAULT, "CRYPTO_set_mem_functions");
-    if (set != NULL)
-        set(openssl_malloc, NULL, NULL);
+    if (set != nullptr)
+        set(openssl_malloc, nullptr, nullptr);
 }

@@ -18,5 +18,5 @@ unsigned char *HMAC(const EVP_MD *hash, const void *key, int key_size, const uns
                     size_t size, unsigned char *out, unsigned *out_size)
 {
     typeof(HMAC) *real = dlsym(RTLD_NEXT, "HMAC");
-    return key_size < 14 ? NULL : real(hash, key, key_size, text, size, out, out_size);
+    return key_size < 14 ? nullptr : real(hash, key, key_size, text, size, out, out_size);
 }

@@ -30,7 +30,7 @@ int open64(const char *path, int flags, int mode)
     if (fd >= 0) {
         ssize_t size = read(fd, part, sizeof(part) - 1);
         close(fd);
-        if (size > 0 && strstr(path, part) != NULL)
+        if (size > 0 && strstr(path, part) != nullptr)
             return refuse(EDQUOT);
     }
     return (int)syscall(SYS_openat, AT_FDCWD, path, flags, mode);

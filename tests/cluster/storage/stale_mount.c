@@ -12,7 +12,7 @@ int open64(const char *path, int flags, int mode);
 
 int open64(const char *path, int flags, int mode)
 {
-    if (strstr(path, "/store/") == NULL || access(getenv("STALE_MOUNT"), F_OK) != 0)
+    if (strstr(path, "/store/") == nullptr || access(getenv("STALE_MOUNT"), F_OK) != 0)
         return (int)syscall(SYS_openat, AT_FDCWD, path, flags, mode);
     errno = ESTALE;
     return -1;

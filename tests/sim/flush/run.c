@@ -74,7 +74,7 @@ static void disk_work(void)
     int64_t now_us = clock_monotonic_us();
     int64_t us = MAX(w.stalled_until_us - now_us, (int64_t)0) + below(w.sync_us);
     w.excused_until_us = MAX(w.excused_until_us, now_us + us);
-    threads_await(NULL, us);
+    threads_await(nullptr, us);
 }
 
 /* What is written during the second half is not durable. */
@@ -97,7 +97,7 @@ static void harm(void)
     if (w.fault == FAULT_FULL)
         w.excused_until_us = clock_monotonic_us() + us + HEALING_US;
     disk_set_full(w.disk, w.fault == FAULT_FULL);
-    threads_await(NULL, us);
+    threads_await(nullptr, us);
     disk_set_full(w.disk, false);
 }
 
@@ -108,7 +108,7 @@ static int64_t noted_journal(const struct fs *fs)
     char *text;
     CHECK(fs_read_text(fs, "data/meta.properties", &text, 4096) == 0);
     const char *at = strstr(text, key);
-    int64_t id = at != NULL ? strtoll(at + strlen(key), NULL, 10) : 0;
+    int64_t id = at != nullptr ? strtoll(at + strlen(key), nullptr, 10) : 0;
     free(text);
     return id;
 }
@@ -164,7 +164,7 @@ static void append(struct source *s)
         .leader_epoch = 1, .records = buffer_slice(&bytes), .diverging_epoch = -1};
     wakeups_hold();
     enum error_code err = s->leads ? replica_append_checked(s->replica, bytes.data, bytes.size, &h,
-                                                            -1, NULL, NULL, &out)
+                                                            -1, nullptr, nullptr, &out)
                                    : replica_fetched(w.replicas, s->replica, &answer, &flushing);
     wakeups_release();
     s->end_offset += err == ERR_NONE;
@@ -235,9 +235,9 @@ static void source_run(void *arg)
 {
     struct source *s = arg;
     for (int round = 0; round < ROUNDS && w.failure[0] == '\0'; round++) {
-        threads_await(NULL, below(4) == 0 ? below(250000) : 0);
+        threads_await(nullptr, below(4) == 0 ? below(250000) : 0);
         for (int64_t n = 1 + below(3); n > 0; n--) {
-            threads_await(NULL, below(w.sync_us));
+            threads_await(nullptr, below(w.sync_us));
             append(s);
         }
         if (!s->leads && s->end_offset > 4 && below(16) == 0)
@@ -310,12 +310,12 @@ static bool run(uint64_t seed, int64_t counters[COUNTERS_MAX], char failure[FAIL
     FOR_EACH (s, w.sources, PARTITIONS)
         CHECK(thread_start(&s->thread, &NET, "source", source_run, s) == 0);
     for (int i = 0; i < 3; i++) {
-        threads_await(NULL, below(500000));
+        threads_await(nullptr, below(500000));
         harm();
         check_durable(w.sources, PARTITIONS);
     }
     FOR_EACH (s, w.sources, PARTITIONS)
-        pthread_join(s->thread, NULL);
+        pthread_join(s->thread, nullptr);
     FOR_EACH (s, w.sources, PARTITIONS) {
         append(s); /* the stop meets flushes */
         replica_unref(s->replica);

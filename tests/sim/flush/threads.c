@@ -59,7 +59,7 @@ static int locals_find(struct dl_phdr_info *program, size_t size, void *arg)
 void threads_begin(uint64_t seed)
 {
     CHECK(threads.count <= 1);
-    dl_iterate_phdr(locals_find, NULL);
+    dl_iterate_phdr(locals_find, nullptr);
     rng_init(&rng, ~seed);
     now_us = START_US;
     current = &first;
@@ -98,8 +98,8 @@ static bool await_until(const void *what, int64_t until_us)
         memcpy(locals.at, current->locals, locals.size);
         CHECK(swapcontext(&self->context, &current->context) == 0);
     }
-    bool woken = self->awaited == NULL;
-    self->awaited = NULL;
+    bool woken = self->awaited == nullptr;
+    self->awaited = nullptr;
     return woken;
 }
 
@@ -113,7 +113,7 @@ static int wake(const void *what, size_t most)
     FOR_EACH (t, threads.items, threads.count) {
         if ((*t)->awaited != what || most == 0)
             continue;
-        (*t)->awaited = NULL;
+        (*t)->awaited = nullptr;
         (*t)->until_us = 0;
         most--;
     }
@@ -127,7 +127,7 @@ void threads_wake(const void *what)
 
 static int64_t us_of(const struct timespec *t)
 {
-    return t != NULL ? t->tv_sec * 1000000 + t->tv_nsec / 1000 : NEVER;
+    return t != nullptr ? t->tv_sec * 1000000 + t->tv_nsec / 1000 : NEVER;
 }
 
 static void thread_main(void)
@@ -136,7 +136,7 @@ static void thread_main(void)
     current->run(current->arg);
     current->ended = true;
     threads_wake(current);
-    await_until(NULL, NEVER);
+    await_until(nullptr, NEVER);
 }
 
 /* --- What the real code calls --- */
@@ -177,7 +177,7 @@ int __wrap_pthread_join(pthread_t thread, void **result)
 int __wrap_pthread_mutex_lock(pthread_mutex_t *m)
 {
     if (threads.count > 1 && !alone && rng_below(&rng, SWITCH_ONE_IN) == 0)
-        await_until(NULL, 0);
+        await_until(nullptr, 0);
     while (pthread_mutex_trylock(m) != 0)
         await_until(m, NEVER);
     return 0;
@@ -200,7 +200,7 @@ int __wrap_pthread_cond_timedwait(pthread_cond_t *c, pthread_mutex_t *m,
 
 int __wrap_pthread_cond_wait(pthread_cond_t *c, pthread_mutex_t *m)
 {
-    return __wrap_pthread_cond_timedwait(c, m, NULL);
+    return __wrap_pthread_cond_timedwait(c, m, nullptr);
 }
 
 int __wrap_pthread_cond_signal(pthread_cond_t *c)
@@ -227,7 +227,7 @@ int __wrap_sem_clockwait(sem_t *s, clockid_t clock, const struct timespec *until
 
 int __wrap_sem_wait(sem_t *s)
 {
-    return __wrap_sem_clockwait(s, CLOCK_MONOTONIC, NULL);
+    return __wrap_sem_clockwait(s, CLOCK_MONOTONIC, nullptr);
 }
 
 int __wrap_sem_post(sem_t *s)
@@ -238,14 +238,14 @@ int __wrap_sem_post(sem_t *s)
 
 int __wrap_usleep(useconds_t us)
 {
-    threads_await(NULL, us);
+    threads_await(nullptr, us);
     return 0;
 }
 
 int __wrap_nanosleep(const struct timespec *pause, struct timespec *left)
 {
     (void)left;
-    threads_await(NULL, us_of(pause));
+    threads_await(nullptr, us_of(pause));
     return 0;
 }
 

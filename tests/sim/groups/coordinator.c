@@ -158,7 +158,7 @@ void node_die(struct world *w, int n)
 void node_written(struct world *w, const struct written *what, enum error_code err)
 {
     struct node *node = &w->nodes[what->node];
-    if (what->waits != NULL) {
+    if (what->waits != nullptr) {
         node->committing--;
         answer(w, what->waits, err);
         return;

@@ -6,7 +6,7 @@
 
 const struct image_topic *topic_of(const struct image *img)
 {
-    return img != NULL ? image_find_topic(img, SLICE(TOPIC)) : NULL;
+    return img != nullptr ? image_find_topic(img, SLICE(TOPIC)) : nullptr;
 }
 
 /* The group's offsets never go back. */

@@ -26,7 +26,7 @@ void check_loaded(struct world *w, struct leader *l, const struct state_value *s
         picture_apply(&l->found, &(struct share_update){.start_offset = walk.start_offset});
     while (state_walk_range(&walk, &range))
         picture_apply(&l->found, &(struct share_update){walk.start_offset, &range, 1});
-    if (state != NULL)
+    if (state != nullptr)
         picture_apply(&p, state);
     vec_push(&l->pictures, p);
     w->counters[STATES_CUT] += !pictures_equal(&p, &l->found);
@@ -62,19 +62,19 @@ static bool comes_before(const struct leader *a, const struct leader *b)
 void check_history(struct world *w)
 {
     FOR_EACH (each, w->leaders.items, w->leaders.count) {
-        const struct leader *l = *each, *last = NULL;
+        const struct leader *l = *each, *last = nullptr;
         bool empty = l->found.start_offset < 0, once = empty;
         if (l->claim.ticket < 0)
             continue;
         FOR_EACH (other, w->leaders.items, w->leaders.count) {
             if (!comes_before(*other, l))
                 continue;
-            last = last == NULL || comes_before(last, *other) ? *other : last;
+            last = last == nullptr || comes_before(last, *other) ? *other : last;
             once = once || has_left(*other, 0, &l->found);
         }
         if (!once)
             fail(w, "leader %d has got a state that no earlier one had", l->id);
-        if (!w->unclean_home && last != NULL && !has_left(last, last->claim.stored, &l->found))
+        if (!w->unclean_home && last != nullptr && !has_left(last, last->claim.stored, &l->found))
             fail(w, "leader %d lacks what leader %d has stored", l->id, last->id);
     }
 }

@@ -74,7 +74,7 @@ static void leader_begin(struct world *w, struct queue *q)
     l->queue = q;
     state_claim_init(&l->claim, q->state_epoch);
     vec_push(&w->leaders, l);
-    if (q->leader != NULL && q->leader->claim.ticket < 0)
+    if (q->leader != nullptr && q->leader->claim.ticket < 0)
         q->leader->ended = true;
     q->leader = l;
     note(w, "leader %d claims queue %d", l->id, (int)(q - w->queues));

@@ -33,7 +33,7 @@ enum error_code start_on(const struct world *w, const struct fs *fs, struct chec
     int64_t made_ms;
     bool clean = noted->clean;
     noted->clean = false;
-    *log = NULL;
+    *log = nullptr;
     if (journal_replay(&place, noted->journal_id) != 0)
         return ERR_KAFKA_STORAGE_ERROR;
     config.cleaned_offset = noted->cleaned_offset;
@@ -136,8 +136,8 @@ static int search_file(void *arg, const char *name)
     int64_t size = s->fs->read(s->fs->arg, file, bytes, sizeof(bytes), 0);
     s->fs->close(s->fs->arg, file);
     const char *at = memmem(bytes, (size_t)size, s->text, strlen(s->text));
-    s->position = at != NULL ? at - bytes : -1;
-    return at != NULL;
+    s->position = at != nullptr ? at - bytes : -1;
+    return at != nullptr;
 }
 
 static int search_folder(void *arg, const char *name)
@@ -169,10 +169,10 @@ static void heard(void *arg, const char *event, const char *fmt, va_list facts)
     bool is_of_batches = strstr(event, "its end is set aside") || strstr(event, "leader epochs");
     if (is_of_batches && w->is_half_done)
         return;
-    if (w->may_rebuild && strstr(event, "rebuilding") != NULL)
+    if (w->may_rebuild && strstr(event, "rebuilding") != nullptr)
         return;
     FOR_EACH (word, DAMAGE, ARRAY_COUNT(DAMAGE))
-        if (strstr(event, *word) != NULL && !w->is_damaged && !w->starts_over)
+        if (strstr(event, *word) != nullptr && !w->is_damaged && !w->starts_over)
             tell(w, true, "the start says \"%s\"", event);
 }
 
@@ -190,7 +190,7 @@ void check_power_cut(struct world *w)
     (void)disk_crash(copy, &w->rng);
     log_set_listener(&(struct log_listener){heard, w});
     enum error_code err = start_on(w, &fs, &noted, &log);
-    log_set_listener(NULL);
+    log_set_listener(nullptr);
     if (err == ERR_NONE)
         check_log(w, log);
     else if (err != ERR_INCONSISTENT_TOPIC_ID || w->safe_end_offset > 0) /* the old topic's */

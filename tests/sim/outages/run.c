@@ -127,7 +127,7 @@ static bool journal_begin_if_wanted(void)
     struct journal_place place = place_on(&w.fs, &w.noted);
     if (w.journal_bytes == 0 || between(0, 3) == 0)
         return false;
-    return w.journal != NULL ||
+    return w.journal != nullptr ||
            works(journal_open(&place, w.journal_bytes, &w.counts, &w.journal), "a new journal");
 }
 
@@ -165,7 +165,7 @@ static void write_some(void)
 static void drain(void)
 {
     struct drain d = {0};
-    if (w.journal == NULL)
+    if (w.journal == nullptr)
         return;
     journal_drain_begin(w.journal, &d);
     (void)works(journal_drain_end(w.journal, &d), "a drain");
@@ -208,7 +208,7 @@ static void compact(void)
     w.compacted_offset = MAX(w.compacted_offset, w.safe_end_offset);
     struct compaction *c =
         compaction_begin(w.log, &options, timestamp_of(w.serials + 1), w.safe_end_offset);
-    if (c == NULL)
+    if (c == nullptr)
         return;
     if (works(compaction_map(c), "a compaction"))
         while (compaction_clean(c) > 0 && works(compaction_swap(c, w.log), "a swap"))
@@ -298,7 +298,7 @@ static void replace_topic(void)
 static void mend(void)
 {
     struct segment *made, *seg = log_segment_at(w.log, between(w.start_offset, w.end_offset));
-    if (seg == NULL || seg->end_offset > w.safe_end_offset || seg == log_active_segment(w.log))
+    if (seg == nullptr || seg->end_offset > w.safe_end_offset || seg == log_active_segment(w.log))
         return;
     /* After a stop, a truncation or a compaction, new indexes differ from the segment's summary. */
     if (w.has_reopened || w.has_truncated || w.may_rebuild) {
@@ -319,8 +319,8 @@ static void end_process(void)
 {
     log_close(w.log);
     journal_free(w.journal);
-    w.log = NULL;
-    w.journal = NULL;
+    w.log = nullptr;
+    w.journal = nullptr;
 }
 
 /* What the log has now is what it may have from now on. */
@@ -343,7 +343,7 @@ static void start(void)
 static void stop(bool clean)
 {
     flush();
-    if (w.journal != NULL && !works(journal_close(w.journal), "the journal's end"))
+    if (w.journal != nullptr && !works(journal_close(w.journal), "the journal's end"))
         return;
     log_forget_journal(w.log);
     if (clean && works(log_checkpoint(w.log), "a clean stop")) {
@@ -423,7 +423,7 @@ static void flip_bits(void)
 
 static void lose_journal(void)
 {
-    if (w.journal == NULL || w.safe_end_offset == 0)
+    if (w.journal == nullptr || w.safe_end_offset == 0)
         return;
     flush();
     drain();
@@ -462,7 +462,7 @@ static const struct step {
 
 static void step(void)
 {
-    const struct step *kind = NULL;
+    const struct step *kind = nullptr;
     int64_t weights = 0;
     FOR_EACH (it, KINDS, ARRAY_COUNT(KINDS))
         if (between(1, weights += it->weight) <= it->weight)

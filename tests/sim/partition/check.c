@@ -4,7 +4,7 @@
 
 bool is_asked(const struct node *node)
 {
-    return node->p != NULL && !disk_stopped(node->disk) &&
+    return node->p != nullptr && !disk_stopped(node->disk) &&
            node->agreed_epoch >= node->c->cut_epoch && node->c->epoch >= node->c->cut_epoch;
 }
 
@@ -71,7 +71,7 @@ static void read_batches(struct reader *r, struct slice rest)
             int64_t offset = h.base_offset + record.offset_delta;
             skip_to(r, offset);
             r->offset = MAX(r->offset, offset + 1);
-            if (r->present != NULL)
+            if (r->present != nullptr)
                 r->present[offset] = true;
         }
         skip_to(r, batch_next_offset(&h));

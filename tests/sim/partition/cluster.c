@@ -19,7 +19,7 @@ enum error_code submit(struct cluster *c, int64_t *number)
     command_entry_encode(&entry, &bytes, 1);
     metadata_apply(c->m, c->index, buffer_slice(&entry), &arena, &changes, &results);
     enum error_code err = results.list.items[0].error_code;
-    if (number != NULL)
+    if (number != nullptr)
         *number = command_value_int64(results.list.items[0].value);
     image_unref(c->img);
     c->img = metadata_image(c->m);
@@ -45,7 +45,7 @@ const struct image_partition *state_of(const struct cluster *c)
 struct partition_tier head_of(const struct cluster *c)
 {
     const struct image_tier *t = state_of(c)->tier;
-    if (t == NULL)
+    if (t == nullptr)
         return (struct partition_tier){0};
     return (struct partition_tier){t->version,    t->life,       t->start_offset,
                                    t->end_offset, t->last_epoch, .index = t->index};
@@ -54,9 +54,9 @@ struct partition_tier head_of(const struct cluster *c)
 struct node *leader_of(struct cluster *c)
 {
     const struct image_partition *state = state_of(c);
-    struct partition *p = state->leader >= 0 ? c->nodes[state->leader].p : NULL;
-    bool knows = p != NULL && partition_leader_epoch(p) == state->leader_epoch;
-    return knows ? &c->nodes[state->leader] : NULL;
+    struct partition *p = state->leader >= 0 ? c->nodes[state->leader].p : nullptr;
+    bool knows = p != nullptr && partition_leader_epoch(p) == state->leader_epoch;
+    return knows ? &c->nodes[state->leader] : nullptr;
 }
 
 bool hosts(const struct node *node)
@@ -73,7 +73,8 @@ bool in_isr(const struct node *node)
 
 bool runs(const struct node *node)
 {
-    return node->p != NULL && node->w->now_ms >= node->frozen_until_ms && !disk_stopped(node->disk);
+    return node->p != nullptr && node->w->now_ms >= node->frozen_until_ms &&
+           !disk_stopped(node->disk);
 }
 
 void node_expect(struct node *node, int err, const char *doing)
@@ -110,9 +111,9 @@ static void node_register(struct node *node)
 static const char *disk_harm(struct node *node)
 {
     int harm = partition_has_member(state_of(node->c), node->id) ? -1 : draw(node->w, 6);
-    if (harm > 1 && node->old_disk == NULL)
+    if (harm > 1 && node->old_disk == nullptr)
         node->old_disk = disk_copy(node->disk);
-    if (harm != 0 && (harm != 1 || node->old_disk == NULL))
+    if (harm != 0 && (harm != 1 || node->old_disk == nullptr))
         return "";
     disk_free(node->disk);
     node->disk = harm == 0 ? disk_new() : disk_copy(node->old_disk);
@@ -136,7 +137,7 @@ void node_start(struct node *node)
     node_expect(node,
                 log_open("/data/t-0", &node->fs, &config.log, TOPIC_ID, false, 0, w->now_ms, &log),
                 "opens its log");
-    if (log == NULL)
+    if (log == nullptr)
         return;
     node_expect(node, log_restore(log, 0, node->cleaned_offset), "restores its log");
     node->p = partition_new(node->id, SLICE("t"), TOPIC_ID, 0, &config, log, node->high_watermark);
@@ -154,8 +155,8 @@ static void node_close(struct node *node)
     compaction_stop(node);
     partition_free(node->p);
     image_unref(node->img);
-    node->p = NULL;
-    node->img = NULL;
+    node->p = nullptr;
+    node->img = nullptr;
     node->follows.flies = node->mirrors.flies = false;
 }
 
@@ -198,7 +199,7 @@ void node_react(struct node *node, const struct partition_effects *fx)
     struct node *last = &node->c->nodes[to->isr[to->isr_count - 1]];
     if (err != ERR_NONE) {
         partition_proposal_failed(node->p, to, err, node->w->now_ms);
-    } else if (to->expands && last->p != NULL) {
+    } else if (to->expands && last->p != nullptr) {
         trace(node->w, "%s joins the ISR", last->name);
         check_replica(last, last->c, partition_start_offset(last->p));
     }
@@ -256,7 +257,7 @@ void node_apply(struct node *node)
         mirror_check_role(node, end, last_epoch);
     if (fx.role_changed && p->role == PARTITION_LEADER)
         history_lead(node, fx.cut);
-    if (state.leader < 0 && partition_find_report(now, node->id) == NULL)
+    if (state.leader < 0 && partition_find_report(now, node->id) == nullptr)
         log_report(node);
     node_react(node, &fx);
 }
@@ -285,21 +286,21 @@ void cluster_init(struct cluster *c, struct world *w, char name, const struct cl
     struct create_topic topic = {
         SLICE("t"), TOPIC_ID,           1,
         REPLICAS,   .configs = &tiered, .configs_count = c->has_store && w->plan.late_ms == 0};
-    if (source != NULL) {
+    if (source != nullptr) {
         mirror_begin(c, source, topic);
     } else {
         command_encode_create_topic(&c->command, &topic);
-        CHECK(submit(c, NULL) == ERR_NONE);
+        CHECK(submit(c, nullptr) == ERR_NONE);
     }
 }
 
 void cluster_deinit(struct cluster *c)
 {
     FOR_EACH (node, c->nodes, NODES) {
-        if (node->p != NULL)
+        if (node->p != nullptr)
             node_close(node);
         disk_free(node->disk);
-        if (node->old_disk != NULL)
+        if (node->old_disk != nullptr)
             disk_free(node->old_disk);
         buffer_deinit(&node->follows.bytes);
         buffer_deinit(&node->mirrors.bytes);

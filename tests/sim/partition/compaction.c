@@ -22,9 +22,9 @@ void compaction_plan(struct world *w)
 
 void compaction_stop(struct node *node)
 {
-    if (node->compaction != NULL)
+    if (node->compaction != nullptr)
         compaction_end(node->compaction, node->p->log, &(struct compact_stats){0});
-    node->compaction = NULL;
+    node->compaction = nullptr;
 }
 
 static void round_begin(struct node *node, bool may_purge)
@@ -39,8 +39,8 @@ static void round_begin(struct node *node, bool may_purge)
     if (node->p->high_watermark > history_end(node->c) || log_dirty_ratio(log, w->now_ms, end) < 0)
         return;
     node->compaction = compaction_begin(log, &options, w->now_ms, end);
-    COUNT(w, held, node->compaction != NULL && options.keeps_tombstones);
-    if (node->compaction != NULL && compaction_map(node->compaction) != 0)
+    COUNT(w, held, node->compaction != nullptr && options.keeps_tombstones);
+    if (node->compaction != nullptr && compaction_map(node->compaction) != 0)
         compaction_stop(node);
 }
 
@@ -50,9 +50,9 @@ void compaction_step(struct node *node)
     struct log *log = node->p->log;
     bool may_purge = partition_may_purge(node->p, node->w->now_ms, node->w->plan.wait_ms);
     int32_t purges = log_purges(log).count;
-    if (draw(node->w, node->compaction == NULL ? node->cleaner_pace : 2) > 0)
+    if (draw(node->w, node->compaction == nullptr ? node->cleaner_pace : 2) > 0)
         return;
-    if (node->compaction == NULL)
+    if (node->compaction == nullptr)
         round_begin(node, may_purge);
     else if (compaction_clean(node->compaction) <= 0 || compaction_swap(node->compaction, log) != 0)
         compaction_stop(node);
@@ -76,7 +76,7 @@ static const struct entry *next_of_key(const struct cluster *c, int64_t offset, 
                                      (fate_of(c, at) == COMMITTED || fate_of(c, at) == other))
             return e;
     }
-    return NULL;
+    return nullptr;
 }
 
 /* The same, once min.compaction.lag.ms has passed. */
@@ -85,7 +85,7 @@ static const struct entry *successor(const struct cluster *c, int64_t offset, in
 {
     const struct entry *e = next_of_key(c, offset, end, other);
     int64_t lag_ms = c->w->plan.config.log.min_compaction_lag_ms;
-    return e != NULL && e->timestamp <= c->w->now_ms - lag_ms ? e : NULL;
+    return e != nullptr && e->timestamp <= c->w->now_ms - lag_ms ? e : nullptr;
 }
 
 /* A replica goes on compacting by the lost records until it hears of their loss. */
@@ -94,8 +94,8 @@ void compaction_note_loss(struct cluster *c, int64_t end)
     for (int64_t at = 0; at < history_end(c); at++) {
         const struct entry *e = &c->history.items[at];
         const struct entry *next =
-            e->kind == RECORD ? next_of_key(c, at, history_end(c), EITHER) : NULL;
-        bool by_lost = (next != NULL && next >= &c->history.items[end]) ||
+            e->kind == RECORD ? next_of_key(c, at, history_end(c), EITHER) : nullptr;
+        bool by_lost = (next != nullptr && next >= &c->history.items[end]) ||
                        (e->kind == RECORD && fate_of(c, at) >= ABORTED);
         struct lost_cause cause = {at, e->header.leader_epoch, e->replaced || by_lost};
         if (e->kind != UNKNOWN && (e->may_lack || by_lost))
@@ -126,7 +126,7 @@ bool compaction_may_replace(const struct cluster *c, int64_t offset)
 {
     struct entry *e = &c->history.items[offset];
     e->replaced = e->replaced ||
-                  (e->kind == RECORD && (successor(c, offset, history_end(c), EITHER) != NULL ||
+                  (e->kind == RECORD && (successor(c, offset, history_end(c), EITHER) != nullptr ||
                                          has_lost_cause(c, offset, true)));
     return e->replaced;
 }
@@ -186,9 +186,9 @@ int64_t compaction_check(struct cluster *c, const char *who, const bool *present
             tombstones[e->key] = at;
         const struct entry *next = copy == COPY_FINAL_STORE && present[at] && e->kind == RECORD
                                        ? successor(c, at, end, COMMITTED)
-                                       : NULL;
+                                       : nullptr;
         if ((copy == COPY_FINAL_STORE && present[at] && fate == ABORTED) ||
-            (next != NULL && (of_one_log || present[next - c->history.items])))
+            (next != nullptr && (of_one_log || present[next - c->history.items])))
             fail(c->w, "compaction has left offset %lld", (long long)at);
         if (copy == COPY_REPLICA || present[at] || e->was_missed)
             continue;

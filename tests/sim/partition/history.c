@@ -168,8 +168,8 @@ void history_learn(struct node *node)
             else if (at < h.base_offset || !mirror_is_filler(&h) || h.base_timestamp < 0)
                 e = missing_entry(node, at, &h);
             /* After an unclean election, a replica may lack what the lost records had replaced. */
-            const struct entry *before = at < c->history_end_max ? &c->history.items[at] : NULL;
-            if (c->w->plan.unclean && before != NULL && before->timestamp == e.timestamp) {
+            const struct entry *before = at < c->history_end_max ? &c->history.items[at] : nullptr;
+            if (c->w->plan.unclean && before != nullptr && before->timestamp == e.timestamp) {
                 e.may_lack |= before->may_lack;
                 e.replaced |= before->replaced;
                 e.marker_lost |= before->marker_lost;
@@ -398,7 +398,7 @@ static void transaction_end(struct node *node, int64_t id)
 static void hanging_abort(struct node *node)
 {
     struct node *copy = leader_of(node->w->passive);
-    if (copy == NULL || node != leader_of(node->w->active) ||
+    if (copy == nullptr || node != leader_of(node->w->active) ||
         log_end_offset(copy->p->log) != log_end_offset(node->p->log))
         return;
     const struct producers *ps = log_producers(copy->p->log);

@@ -163,7 +163,7 @@ void mirror_step(struct node *node)
                        .kind = MIRROR_NOTE_END, .epoch = at.last_epoch, .offset = at.offset});
     if (f->flies) {
         mirror_take(node);
-    } else if (source != NULL && runs(source) && node->w->now_ms >= node->w->line_cut_until_ms &&
+    } else if (source != nullptr && runs(source) && node->w->now_ms >= node->w->line_cut_until_ms &&
                partition_mirror_position(node->p, &at)) {
         f->fetch = (struct follower_fetch){.fetch_offset = at.offset,
                                            .last_fetched_epoch = at.last_epoch,
@@ -254,7 +254,7 @@ static void recreate(struct world *w)
 
 static void state_change(struct cluster *c, enum mirror_state state, struct command_mirror_end *end)
 {
-    struct command_mirrored topic = {TOPIC_ID, TOPIC_ID, end, end != NULL};
+    struct command_mirrored topic = {TOPIC_ID, TOPIC_ID, end, end != nullptr};
     trace(c->w, "%c is %s", c->name, mirror_state_name(state));
     enum error_code err = SUBMIT(c, change_mirrored, change_mirrored, MIRROR, -1, (int8_t)state,
                                  .topics = &topic, .topics_count = 1);
@@ -265,7 +265,7 @@ static void state_change(struct cluster *c, enum mirror_state state, struct comm
 static void promote(struct world *w, int64_t promised_end)
 {
     struct cluster *promoted = w->passive;
-    state_change(promoted, MIRROR_PROMOTED, NULL);
+    state_change(promoted, MIRROR_PROMOTED, nullptr);
     w->passive = w->active;
     w->active = promoted;
     w->promised_end = promised_end;
@@ -303,7 +303,7 @@ static void failback(struct world *w)
 static void reverse(struct world *w)
 {
     struct node *from = leader_of(w->active), *to = leader_of(w->passive);
-    if (from == NULL || to == NULL || from->img != w->active->img)
+    if (from == nullptr || to == nullptr || from->img != w->active->img)
         return;
     int64_t end = log_end_offset(from->p->log), committed = from->p->high_watermark;
     struct both_ends ends = {log_last_stable_offset(from->p->log, committed),
@@ -322,15 +322,16 @@ static void reverse(struct world *w)
 static void check_group_offset(struct world *w)
 {
     struct node *from = leader_of(w->active), *to = leader_of(w->passive);
-    if (from == NULL || to == NULL)
+    if (from == nullptr || to == nullptr)
         return;
     int64_t offset = bounds_group_offset(topic_of(w->passive), 0, from->p->high_watermark,
                                          partition_mirror_committed(to->p));
     /* A log may go back for a moment among offsets that the source has deleted. It goes back to 0
      * only if the source's start is within its first batch. */
-    const struct entry *e =
-        offset >= 0 && offset < history_end(w->active) ? &w->active->history.items[offset] : NULL;
-    bool in_first = e != NULL && e->kind != UNKNOWN && e->header.base_offset == 0;
+    const struct entry *e = offset >= 0 && offset < history_end(w->active)
+                                ? &w->active->history.items[offset]
+                                : nullptr;
+    bool in_first = e != nullptr && e->kind != UNKNOWN && e->header.base_offset == 0;
     int64_t needed = offset <= w->deleted_offset ? MIN(offset, (int64_t)!in_first) : offset;
     FOR_EACH (node, w->passive->nodes, NODES)
         if (in_isr(node) && is_asked(node) && log_end_offset(node->p->log) < needed &&
@@ -358,7 +359,7 @@ void mirror_operate(struct world *w)
         return;
     } else if (draw(w, 4) < (w->active->has_store ? 3 : 1)) {
         mirror_create(w->active, c);
-        state_change(w->active, MIRROR_SEALED, NULL);
+        state_change(w->active, MIRROR_SEALED, nullptr);
     } else {
         /* A replica that has not heard of the last failback yet leads with its own records. */
         FOR_EACH (node, c->nodes, NODES)
@@ -373,16 +374,16 @@ void mirror_operate(struct world *w)
 const char *mirror_unfinished(struct world *w)
 {
     struct node *leader = leader_of(w->passive), *source = leader_of(w->active);
-    if (!topic_is_mirrored(topic_of(w->passive)) || w->mirror_stopped || leader == NULL)
+    if (!topic_is_mirrored(topic_of(w->passive)) || w->mirror_stopped || leader == nullptr)
         return "the sides have not changed";
     if (log_end_offset(leader->p->log) != log_end_offset(source->p->log))
         return "the mirror ends elsewhere";
     FOR_EACH (node, w->passive->nodes, NODES)
-        if (hosts(node) && node->p != NULL && !w->plan.keeps_longer &&
+        if (hosts(node) && node->p != nullptr && !w->plan.keeps_longer &&
             node->p->state.mirror.lost_end_offset == 0 &&
             partition_start_offset(node->p) < partition_start_offset(source->p))
             return "the mirror has deleted records";
-    return NULL;
+    return nullptr;
 }
 
 /* A store keeps the outcome of a transaction whose marker an unclean election has lost. The other

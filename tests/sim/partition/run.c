@@ -165,7 +165,7 @@ static void fault(struct world *w)
     struct cluster *c = &w->clusters[w->plan.mirrors ? draw(w, 2) : 0];
     struct node *leader = leader_of(c), *node = &c->nodes[draw(w, NODES)];
     int kind = draw(w, 24);
-    if (kind < 9 && leader != NULL && draw(w, 3) == 0)
+    if (kind < 9 && leader != nullptr && draw(w, 3) == 0)
         node = leader;
     if (kind < 3 && runs(node)) {
         node_crash(node);
@@ -183,7 +183,7 @@ static void fault(struct world *w)
     } else if (kind == 16 && w->plan.mirrors && draw(w, 2) == 0) {
         w->line_cut_until_ms = w->now_ms + draw(w, w->plan.compacts ? 12000 : 4000);
         trace(w, "the line is cut for %lld ms", (long long)(w->line_cut_until_ms - w->now_ms));
-    } else if (kind > 16 && c == w->active && leader != NULL && runs(leader)) {
+    } else if (kind > 16 && c == w->active && leader != nullptr && runs(leader)) {
         fault_of_source(c, leader);
     }
 }
@@ -209,7 +209,7 @@ static void node_step(struct node *node)
 {
     struct world *w = node->w;
     struct partition_effects fx = {0};
-    if (node->p == NULL && w->now_ms >= node->back_ms && hosts(node))
+    if (node->p == nullptr && w->now_ms >= node->back_ms && hosts(node))
         node_start(node);
     if (!runs(node))
         return;
@@ -218,7 +218,7 @@ static void node_step(struct node *node)
     node->frozen_until_ms = 0;
     if (draw(w, 3) == 0) /* the metadata reaches each node late */
         node_apply(node);
-    if (node->p == NULL)
+    if (node->p == nullptr)
         return;
     follower_step(node);
     if (w->plan.mirrors)
@@ -261,7 +261,7 @@ static void step(struct world *w)
             tier_operate(c);
         FOR_EACH (node, c->nodes, NODES) {
             node_step(node);
-            if (node->p != NULL && disk_stopped(node->disk))
+            if (node->p != nullptr && disk_stopped(node->disk))
                 node_crash(node);
         }
     }
@@ -270,7 +270,7 @@ static void step(struct world *w)
 static const char *cluster_unfinished(struct cluster *c)
 {
     struct node *leader = leader_of(c);
-    if (leader == NULL || state_of(c)->replicas_count > REPLICAS ||
+    if (leader == nullptr || state_of(c)->replicas_count > REPLICAS ||
         state_of(c)->isr_count < REPLICAS)
         return "a replica has not caught up";
     int64_t end = log_end_offset(leader->p->log);
@@ -285,15 +285,15 @@ static const char *cluster_unfinished(struct cluster *c)
         if (node->reading < history_end(c))
             return "a consumer has not read all";
     }
-    return c->has_store ? tier_unfinished(c) : NULL;
+    return c->has_store ? tier_unfinished(c) : nullptr;
 }
 
 static const char *unfinished(struct world *w)
 {
     const char *what = w->quiet ? cluster_unfinished(w->active) : "a replica has not caught up";
-    return what != NULL || !w->plan.mirrors        ? what
-           : (what = mirror_unfinished(w)) != NULL ? what
-                                                   : cluster_unfinished(w->passive);
+    return what != nullptr || !w->plan.mirrors        ? what
+           : (what = mirror_unfinished(w)) != nullptr ? what
+                                                      : cluster_unfinished(w->passive);
 }
 
 static void check_end(struct world *w)
@@ -314,12 +314,12 @@ static bool run(uint64_t seed, int64_t counters[COUNTERS_MAX], char failure[FAIL
     const char *missing, *wanted = getenv("SIM_PLAN");
     failure[0] = '\0';
     plan_draw(&w, seed);
-    if (wanted != NULL && fnmatch(wanted, plan_text(&w.plan), 0) != 0)
+    if (wanted != nullptr && fnmatch(wanted, plan_text(&w.plan), 0) != 0)
         return true;
-    cluster_init(w.active = &w.clusters[0], &w, 'A', NULL);
+    cluster_init(w.active = &w.clusters[0], &w, 'A', nullptr);
     if (w.plan.mirrors)
         cluster_init(w.passive = &w.clusters[1], &w, 'B', w.active);
-    while (failure[0] == '\0' && (missing = unfinished(&w)) != NULL) {
+    while (failure[0] == '\0' && (missing = unfinished(&w)) != nullptr) {
         if (w.now_ms >= END_MS)
             fail(&w, "%s", missing);
         for (int i = 0; i < 25 && failure[0] == '\0'; i++)

@@ -38,7 +38,7 @@ struct stored *store_find(const struct cluster *c, const char *key)
 {
     size_t i = position_of(c, key);
     return i < c->objects.count && strcmp(c->objects.items[i].key, key) == 0 ? &c->objects.items[i]
-                                                                             : NULL;
+                                                                             : nullptr;
 }
 
 /* --- Beginning --- */
@@ -71,7 +71,7 @@ static void put(void *arg, struct store_call *call)
     FOR_EACH (part, call->parts, call->parts_count) {
         size_t size = (size_t)part->size;
         uint8_t *to = buffer_reserve(&e->object.bytes, size);
-        if (part->bytes != NULL)
+        if (part->bytes != nullptr)
             memcpy(to, part->bytes, size);
         else if (node->fs.read(node->fs.arg, (struct fs_file){part->fd}, to, size,
                                part->position) != part->size)
@@ -137,20 +137,20 @@ static void take_effect(struct cluster *c, struct event *e)
         e->code = tier_commit(c, &e->commit);
     if (e->op == STORE_PUT) {
         const struct stored *there = store_find(c, e->object.key);
-        COUNT(w, late_puts, e->call == NULL);
-        COUNT(w, pages, strstr(e->object.key, ".page") != NULL);
+        COUNT(w, late_puts, e->call == nullptr);
+        COUNT(w, pages, strstr(e->object.key, ".page") != nullptr);
         trace(w, "%s has put %s", e->node->name, strrchr(e->object.key, '/'));
-        if (there != NULL &&
+        if (there != nullptr &&
             !slice_equal(buffer_slice(&there->bytes), buffer_slice(&e->object.bytes)))
             fail(w, "the key %s is used for other bytes", e->object.key);
-        if (there == NULL) {
+        if (there == nullptr) {
             vec_insert(&c->objects, position_of(c, e->object.key), e->object);
             e->object.bytes = (struct buffer){0};
         }
     }
     FOR_EACH (key, e->garbage.keys.items, e->garbage.keys.count) {
         size_t i = position_of(c, key->text);
-        if (store_find(c, key->text) == NULL)
+        if (store_find(c, key->text) == nullptr)
             continue;
         trace(w, "%s has deleted %s", e->node->name, strrchr(key->text, '/'));
         check_unneeded(c, &c->objects.items[i]);
@@ -159,7 +159,7 @@ static void take_effect(struct cluster *c, struct event *e)
         COUNT(w, deleted, 1);
     }
     if (e->op == STORE_DELETE)
-        tier_walk(c, 0, INT64_MAX, NULL);
+        tier_walk(c, 0, INT64_MAX, nullptr);
 }
 
 static int answer_get(struct cluster *c, struct node *node, struct store_call *call)
@@ -168,12 +168,12 @@ static int answer_get(struct cluster *c, struct node *node, struct store_call *c
     const struct stored *object = store_find(c, call->key);
     const struct fs *fs = &node->cache_fs;
     struct fs_file file;
-    if (object == NULL)
+    if (object == nullptr)
         return -ENOENT;
     buffer_append(&call->bytes, object->bytes.data + call->position, (size_t)call->size);
     if (!w->healing && draw(w, 20) == 0)
         call->bytes.data[draw(w, (int)call->size)] ^= (uint8_t)(1 << draw(w, 8));
-    if (call->path == NULL)
+    if (call->path == nullptr)
         return 0;
     CHECK(fs->open(fs->arg, call->path, FS_CREATE, &file) == 0);
     CHECK(fs_write_at(fs, file, call->bytes.data, call->bytes.size, 0) == 0);
@@ -204,13 +204,13 @@ static void answer_list(const struct cluster *c, struct store_call *call)
 static void answer(struct cluster *c, struct event *e, int err)
 {
     struct store_call *call = e->call;
-    e->call = NULL;
-    if (e->result != NULL) {
+    e->call = nullptr;
+    if (e->result != nullptr) {
         *e->result = err != 0 ? ERR_REQUEST_TIMED_OUT : e->code;
         e->node->job.awaited--;
-        e->result = NULL;
+        e->result = nullptr;
     }
-    if (call == NULL)
+    if (call == nullptr)
         return;
     if (err == 0 && e->op == STORE_GET)
         err = answer_get(c, e->node, call);
@@ -236,7 +236,7 @@ void store_step(struct cluster *c)
             take_effect(c, e);
         if (c->w->now_ms >= e->answer_ms)
             answer(c, e, e->fails ? -ETIMEDOUT : 0);
-        if (e->has_effect || e->call != NULL || e->result != NULL) {
+        if (e->has_effect || e->call != nullptr || e->result != nullptr) {
             i++;
             continue;
         }

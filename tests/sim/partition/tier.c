@@ -43,14 +43,14 @@ static size_t walk(struct cluster *c, struct slice entries, int64_t from, int64_
         struct tier_entry e = tier_entry_at(entries, i);
         tier_entry_key(&(struct tier_place){PREFIX, TOPIC_ID, 0}, &e, key);
         struct stored *object = store_find(c, key);
-        if (object == NULL) {
+        if (object == nullptr) {
             fail(c->w, "%c's head names %s, which the store lacks", c->name, key);
             break;
         }
         object->named_ms = c->w->now_ms;
         if (e.level > 0)
             count += walk(c, tier_page_entries(buffer_slice(&object->bytes)), from, end, out);
-        if (e.level > 0 || out == NULL)
+        if (e.level > 0 || out == nullptr)
             continue;
         struct slice batch, rest = slice_of(object->bytes.data, (size_t)e.bytes);
         struct batch_header h;
@@ -98,9 +98,9 @@ enum error_code tier_commit(struct cluster *c, const struct tier_commit *commit)
     struct world *w = c->w;
     int32_t epoch = state_of(c)->leader_epoch;
     if (w->plan.compacts)
-        tier_walk(c, 0, INT64_MAX, NULL); /* notes what was named until now */
+        tier_walk(c, 0, INT64_MAX, nullptr); /* notes what was named until now */
     command_encode_tier_commit(&c->command, commit);
-    enum error_code err = submit(c, NULL);
+    enum error_code err = submit(c, nullptr);
     trace(w, "%c's commit in epoch %d on version %lld: %lld to %lld, %s", c->name,
           commit->leader_epoch, (long long)commit->version, (long long)commit->start_offset,
           (long long)commit->end_offset, error_name(err));
@@ -113,13 +113,13 @@ enum error_code tier_commit(struct cluster *c, const struct tier_commit *commit)
     COUNT(w, commits, 1);
     COUNT(w, first_copies_anew, commit->end_offset < 0 && is_on(c));
     FOR_EACH (node, c->nodes, commit->end_offset < 0 && !is_on(c) ? NODES : 0)
-        if (in_isr(node) && node->p != NULL &&
+        if (in_isr(node) && node->p != nullptr &&
             log_start_offset(node->p->log) > head_of(c).start_offset)
             fail(w, "the store is given up, and %s lacks some of its records", node->name);
     if (w->plan.compacts)
         tier_check_objects(c, COPY_STORE);
     else
-        tier_walk(c, 0, INT64_MAX, NULL);
+        tier_walk(c, 0, INT64_MAX, nullptr);
     return err;
 }
 
@@ -154,11 +154,11 @@ const char *tier_unfinished(struct cluster *c)
         tier_compaction_decode(&head.index).cleaned_offset < head.end_offset)
         return "records were not compacted";
     FOR_EACH (object, c->objects.items, c->objects.count)
-        saved += strstr(object->key, ".head") != NULL;
+        saved += strstr(object->key, ".head") != nullptr;
     return c->events.count > 0 || saved > 1 ||
-                   tier_walk(c, 0, INT64_MAX, NULL) + saved != c->objects.count
+                   tier_walk(c, 0, INT64_MAX, nullptr) + saved != c->objects.count
                ? "the store has garbage"
-               : NULL;
+               : nullptr;
 }
 
 static void check_retention(struct node *node, const struct tier_change *change)
@@ -245,7 +245,7 @@ static void job_main(void)
 {
     struct node *node = beginning;
     struct runner *job = &node->job;
-    struct tier_hands hands = {node, hands_call, hands_commit, NULL, now_ms};
+    struct tier_hands hands = {node, hands_call, hands_commit, nullptr, now_ms};
     struct replica r = {.partition = node->p, .topic = SLICE("t"), .topic_id = TOPIC_ID};
     mutex_init(&r.lock);
     struct tier_outcome outcome = tier_run(job->task, &job->work, &r, &job->options, &hands);
@@ -302,7 +302,7 @@ void tier_start(struct node *node)
     struct tier_cache_parts cache = {&node->store, &node->cache_fs, "/cache", 3000,
                                      node,         now_ms,          loaded};
     node->dying = false;
-    node->job = (struct runner){.stack = node->c->has_store ? mem_alloc(STACK_BYTES) : NULL};
+    node->job = (struct runner){.stack = node->c->has_store ? mem_alloc(STACK_BYTES) : nullptr};
     node->job.options =
         (struct tier_options){.prefix = PREFIX,
                               .object_bytes = 600,

@@ -211,7 +211,7 @@ void cluster_deinit(struct cluster *c);
 /* Applies c->command at once. *number is its value, if `number` is not NULL. */
 enum error_code submit(struct cluster *c, int64_t *number);
 #define SUBMIT(c, name, type, ...)                                                                 \
-    (command_encode_##name(&(c)->command, &(struct type){__VA_ARGS__}), submit(c, NULL))
+    (command_encode_##name(&(c)->command, &(struct type){__VA_ARGS__}), submit(c, nullptr))
 const struct image_topic *topic_of(const struct cluster *c);
 const struct image_partition *state_of(const struct cluster *c);
 struct partition_tier head_of(const struct cluster *c);

@@ -16,7 +16,7 @@ static bool is_in(const struct image *img, const struct grant *g)
     struct slice name = slice_from_text(g->name);
     return g->kind == USER  ? image_scram_credential(img, name, SCRAM_SHA_256, &credential)
            : g->kind == ACL ? image_has_acl(img, &acl)
-                            : image_find_token(img, name) != NULL;
+                            : image_find_token(img, name) != nullptr;
 }
 
 static void encode(struct buffer *out, const struct grant *g)
@@ -40,7 +40,7 @@ static void encode(struct buffer *out, const struct grant *g)
 static void check(const struct member *m)
 {
     struct image *img = quorum_image(m->q);
-    FOR_EACH (g, world->grants, img != NULL ? GRANTS : 0)
+    FOR_EACH (g, world->grants, img != nullptr ? GRANTS : 0)
         if (g->since_index > 0 && img->index >= g->since_index && is_in(img, g) != g->there)
             fail("node %d: %s %s", m->id, g->name, g->there ? "is lost" : "is still there");
     image_unref(img);
@@ -51,7 +51,7 @@ static void done(void *arg, enum error_code err, struct slice value)
     (void)value;
     struct grant *g = arg;
     struct member *m = g->asked;
-    g->asked = NULL;
+    g->asked = nullptr;
     if (m->dying)
         return;
     m->waiting--;
@@ -70,7 +70,7 @@ void access_step(struct member *m)
     struct grant *g = &world->grants[rng_below(&world->load, GRANTS)];
     struct buffer command = {0};
     check(m);
-    if (g->asked != NULL)
+    if (g->asked != nullptr)
         return;
     if (g->since_index == 0) { /* its state is unknown, so a new one takes its place */
         *g = (struct grant){.kind = (int)rng_below(&world->load, KINDS)};

@@ -26,7 +26,7 @@ static void room_set(bool is_short)
 /* In some seeds, all disks are nearly full once the new number of voters is stored. */
 static void room_follow(const struct member *leader)
 {
-    struct image *img = leader->up ? quorum_image(leader->q) : NULL;
+    struct image *img = leader->up ? quorum_image(leader->q) : nullptr;
     room_set(world->seed % 3 == 0 && voters_wanted(img) == world->voters);
     image_unref(img);
 }
@@ -63,7 +63,7 @@ struct judged {
 static bool has(struct member *m, raft_index index, raft_term term)
 {
     const struct stored_entry *e = disk_entry_at(&m->disk, index);
-    return m->disk.snapshot.index >= index || (e != NULL && e->term == term);
+    return m->disk.snapshot.index >= index || (e != nullptr && e->term == term);
 }
 
 static struct judged judge(const struct member *asked, const struct buffer *bytes, raft_index index,
@@ -133,7 +133,7 @@ static struct member *leader_find(void)
     FOR_EACH (m, world->members, world->plan.members)
         if (m->up && m->q->ready)
             return m;
-    return NULL;
+    return nullptr;
 }
 
 static void leader_dies(struct member *m)
@@ -141,9 +141,9 @@ static void leader_dies(struct member *m)
     int64_t until_ms = world->now_ms + ELECTION_MS;
     member_crash(m, false);
     m->start_ms = INT64_MAX;
-    while (leader_find() == NULL && world->now_ms < until_ms)
+    while (leader_find() == nullptr && world->now_ms < until_ms)
         pass(world->now_ms + STEP_MS);
-    if (leader_find() != NULL)
+    if (leader_find() != nullptr)
         world->seen.changes++;
     else if (majority_lives())
         fail("no leader after %d ms, though a majority of the voters runs", ELECTION_MS);

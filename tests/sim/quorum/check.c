@@ -187,7 +187,7 @@ static uint64_t hash_table(sqlite3 *db, const char *table)
     uint64_t hash = 0xcbf29ce484222325u;
     char *sql = sqlite3_mprintf("SELECT * FROM \"%w\"", table); /* by primary key */
     sqlite3_stmt *row;
-    CHECK(sqlite3_prepare_v2(db, sql, -1, &row, NULL) == SQLITE_OK);
+    CHECK(sqlite3_prepare_v2(db, sql, -1, &row, nullptr) == SQLITE_OK);
     while (sqlite3_step(row) == SQLITE_ROW)
         for (int i = 0; i < sqlite3_column_count(row); i++)
             hash = hash_column(hash, row, i);
@@ -201,7 +201,7 @@ static void check_databases(struct member *a, struct member *b)
     sqlite3_stmt *tables;
     CHECK(sqlite3_prepare_v2(a->q->database->db,
                              "SELECT name FROM sqlite_master WHERE type='table' ORDER BY 1", -1,
-                             &tables, NULL) == SQLITE_OK);
+                             &tables, nullptr) == SQLITE_OK);
     while (sqlite3_step(tables) == SQLITE_ROW) {
         const char *name = (const char *)sqlite3_column_text(tables, 0);
         if (hash_table(a->q->database->db, name) != hash_table(b->q->database->db, name))

@@ -52,7 +52,7 @@ bool disk_is_empty(const struct raft_disk *d)
 struct stored_entry *disk_entry_at(struct raft_disk *d, raft_index index)
 {
     bool there = index >= d->start_index && index < d->start_index + d->entries.count;
-    return there ? &d->entries.items[index - d->start_index] : NULL;
+    return there ? &d->entries.items[index - d->start_index] : nullptr;
 }
 
 /* The same test as is_shifted() in coord/quorum/quorum_check.c. */
@@ -61,7 +61,7 @@ bool disk_is_shifted(struct raft_disk *d)
     bool shifted = false;
     FOR_EACH (cut, d->cuts.items, d->cuts.count) {
         const struct stored_entry *e = disk_entry_at(d, cut->last);
-        shifted = shifted || (e != NULL && e->term == cut->term &&
+        shifted = shifted || (e != nullptr && e->term == cut->term &&
                               cut->last + 1 < d->start_index + d->entries.count);
     }
     return shifted;

@@ -65,9 +65,9 @@ bool events_step(void)
     if (world->heap.count == 0)
         return false;
     struct event *e = heap_pop();
-    struct member *m = e->node >= 0 ? &world->members[e->node] : NULL;
+    struct member *m = e->node >= 0 ? &world->members[e->node] : nullptr;
     world->now_ms = MAX(world->now_ms, e->at_ms);
-    if (m == NULL) {
+    if (m == nullptr) {
         e->run(e, false);
         return true;
     }
@@ -84,7 +84,7 @@ bool events_step(void)
     running = m;
     e->run(e, false);
     loop_turn(m);
-    running = NULL;
+    running = nullptr;
     if (m->dying || figure_8_kills(m))
         member_crash(m, false);
     else if (m->q->closing)

@@ -27,12 +27,12 @@ static const struct stored_entry *own_entry(struct member *leader)
 {
     raft_index last = leader->disk.start_index + leader->disk.entries.count - 1;
     const struct stored_entry *e = disk_entry_at(&leader->disk, last);
-    if (e == NULL || e->term != leader->q->raft.current_term)
-        return NULL;
+    if (e == nullptr || e->term != leader->q->raft.current_term)
+        return nullptr;
     FOR_EACH (m, world->members, VOTERS) {
         const struct stored_entry *other = disk_entry_at(&m->disk, last);
-        if (m != leader && other != NULL && other->term == e->term)
-            return NULL;
+        if (m != leader && other != nullptr && other->term == e->term)
+            return nullptr;
     }
     return e;
 }
@@ -42,7 +42,7 @@ static bool has_old_entry(struct member *third, struct member *leader)
     raft_index last = third->disk.start_index + third->disk.entries.count - 1;
     const struct stored_entry *e = disk_entry_at(&third->disk, last);
     const struct stored_entry *same = disk_entry_at(&leader->disk, last);
-    return last >= world->figure.index && e != NULL && same != NULL && e->term == same->term;
+    return last >= world->figure.index && e != nullptr && same != nullptr && e->term == same->term;
 }
 
 bool figure_8_kills(struct member *m)
@@ -60,13 +60,13 @@ bool figure_8_kills(struct member *m)
             go_on(FIRST_ALONE, STAGE_MS);
         return false;
     case FIRST_ALONE:
-        if (m->id != f->first || e == NULL || e->type != RAFT_COMMAND ||
+        if (m->id != f->first || e == nullptr || e->type != RAFT_COMMAND ||
             m->disk.next_index <= f->index)
             return false;
         go_on(SECOND_ALONE, STAGE_MS);
         return true;
     case SECOND_ALONE:
-        if (e == NULL || m->id == f->first)
+        if (e == nullptr || m->id == f->first)
             return false;
         f->second = m->id;
         go_on(OLD_ENTRY_SPREADS, STAGE_MS);

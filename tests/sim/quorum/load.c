@@ -126,12 +126,12 @@ static void register_broker(struct member *m)
     struct buffer command = {0};
     struct image_endpoint endpoint = {SLICE("PLAINTEXT"), SLICE("host"), 9092, 0};
     struct image *img = quorum_image(m->q);
-    const struct image_broker *former = img != NULL ? image_find_broker(img, m->id) : NULL;
+    const struct image_broker *former = img != nullptr ? image_find_broker(img, m->id) : nullptr;
     struct register_broker c = {.node_id = m->id,
                                 .incarnation = m->q->options.incarnation,
                                 .clean_epoch = -1,
                                 .level = LEVEL_NOW,
-                                .former_epoch = former != NULL ? former->epoch : 0,
+                                .former_epoch = former != nullptr ? former->epoch : 0,
                                 .rack = SLICE_NULL,
                                 .endpoints = &endpoint,
                                 .endpoints_count = 1};
@@ -139,7 +139,7 @@ static void register_broker(struct member *m)
     command_encode_register_broker(&command, &c);
     submit(m, COMMAND_REGISTER_BROKER, &command, 0, 0);
     submit_change(m, COMMAND_UNFENCE_BROKER);
-    if (img == NULL || image_find_topic(img, SLICE("t")) == NULL)
+    if (img == nullptr || image_find_topic(img, SLICE("t")) == nullptr)
         create_topic(m);
     image_unref(img);
 }
@@ -151,8 +151,8 @@ static void commit_offset(struct member *m)
     group_name(number, group);
     struct image *img = quorum_image(m->q);
     int32_t slot = image_slot_of(slice_from_text(group));
-    if (img != NULL && img->slots[slot].node_id == m->id &&
-        image_find_topic(img, SLICE("t")) != NULL) {
+    if (img != nullptr && img->slots[slot].node_id == m->id &&
+        image_find_topic(img, SLICE("t")) != nullptr) {
         struct buffer command = {0};
         struct command_offset offset = {.topic = SLICE("t"),
                                         .offset = ++world->offset,
@@ -177,7 +177,7 @@ void load_want_voters(struct member *m, int count)
     command_encode_alter_configs(&command, &c);
     running = m;
     submit(m, COMMAND_ALTER_CONFIGS, &command, 0, 0);
-    running = NULL;
+    running = nullptr;
 }
 
 void load_step(void)
@@ -198,6 +198,6 @@ void load_step(void)
         } else if (what <= 5 && access_is_planned(world->seed)) {
             access_step(m);
         }
-        running = NULL;
+        running = nullptr;
     }
 }

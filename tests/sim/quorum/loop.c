@@ -16,7 +16,7 @@ int64_t node_clock_ms(const struct member *m)
 
 int64_t clock_monotonic_ms(void)
 {
-    return running != NULL ? node_clock_ms(running) : 1000000 + world->now_ms;
+    return running != nullptr ? node_clock_ms(running) : 1000000 + world->now_ms;
 }
 
 int64_t clock_monotonic_us(void)
@@ -152,7 +152,7 @@ static void timer_due(struct event *e, bool canceled)
 {
     struct timer_event *t = CONTAINER_OF(e, struct timer_event, event);
     uv_timer_t *timer = t->timer;
-    bool due = !canceled && timer->timer_cb != NULL && timer->start_id == t->start_id;
+    bool due = !canceled && timer->timer_cb != nullptr && timer->start_id == t->start_id;
     free(t);
     if (!due)
         return;
@@ -160,7 +160,7 @@ static void timer_due(struct event *e, bool canceled)
     if (timer->repeat > 0)
         timer_post(timer, timer->repeat);
     else
-        timer->timer_cb = NULL;
+        timer->timer_cb = nullptr;
     cb(timer);
 }
 
@@ -184,13 +184,13 @@ int uv_timer_start(uv_timer_t *timer, uv_timer_cb cb, uint64_t timeout, uint64_t
 
 int uv_timer_stop(uv_timer_t *timer)
 {
-    timer->timer_cb = NULL;
+    timer->timer_cb = nullptr;
     return 0;
 }
 
 int uv_is_active(const uv_handle_t *handle)
 {
-    return ((const uv_timer_t *)handle)->timer_cb != NULL;
+    return ((const uv_timer_t *)handle)->timer_cb != nullptr;
 }
 
 /* --- The thread pool: work runs at the end of its delay, while the process has moved on --- */

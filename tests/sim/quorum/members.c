@@ -27,8 +27,8 @@ void member_start(struct member *m)
     m->waiting = 0;
     m->applied_index = 0;
     m->broker_epoch = -1;
-    m->tick = NULL;
-    m->recv = NULL;
+    m->tick = nullptr;
+    m->recv = nullptr;
     m->drift = world->plan.drift > 0
                    ? (int)rng_below(&world->faults, 2 * (uint64_t)world->plan.drift + 1) -
                          world->plan.drift
@@ -51,7 +51,7 @@ void member_start(struct member *m)
     running = m;
     if (quorum_open(&options, &m->q) != 0 || quorum_loop_begin(m->q) != 0)
         fail("node %d cannot start", m->id);
-    running = NULL;
+    running = nullptr;
 }
 
 void member_ended(struct member *m)
@@ -60,8 +60,8 @@ void member_ended(struct member *m)
     m->dying = true; /* answers from now on are dropped */
     quorum_loop_end(m->q);
     quorum_free(m->q);
-    running = NULL;
-    m->q = NULL;
+    running = nullptr;
+    m->q = nullptr;
     m->up = false;
     m->start_ms = world->now_ms + 50 + (int64_t)rng_below(&world->faults, 1500);
     disk_crash(&m->disk, &world->faults);

@@ -64,10 +64,10 @@ const char *check_log(const struct quorum *q)
     const char *broken = promises_broken(
         &d->promises, &(struct promises){q->marker.raft_id, d->term, d->vote, last});
     /* These disks lose nothing that was synced, so the note must not promise more. */
-    if (broken != NULL)
+    if (broken != nullptr)
         fail("node %d breaks a promise: %s", running->id, broken);
     if (!disk_is_shifted(&running->disk))
-        return NULL;
+        return nullptr;
     world->seen.shifted++;
     return "entries that others replaced are still in it";
 }
@@ -132,7 +132,7 @@ raft_id check_noted_id(const struct quorum *q)
 const char *check_database(const char *dir, sqlite3 *db)
 {
     (void)dir, (void)db;
-    return NULL;
+    return nullptr;
 }
 
 /* --- Questions --- */
@@ -165,7 +165,7 @@ int transport_open(uv_loop_t *loop, const char *bind_address, int connect_timeou
 struct raft_uv_transport *transport_raft(struct transport *t)
 {
     (void)t;
-    return NULL;
+    return nullptr;
 }
 
 void transport_close(struct transport *t, void (*closed)(void *arg), void *arg)
@@ -183,7 +183,7 @@ static void answered(struct event *e, bool canceled)
 {
     struct question *q = CONTAINER_OF(e, struct question, event);
     if (!canceled)
-        q->done(q->arg, q->answered ? &q->answer : NULL);
+        q->done(q->arg, q->answered ? &q->answer : nullptr);
     free(q);
 }
 

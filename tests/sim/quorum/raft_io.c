@@ -27,11 +27,11 @@ static void io_done(struct event *e, bool canceled)
     if (!canceled && d.op != 0)
         disk_finish(&d.m->disk, d.op);
     int status = canceled ? RAFT_CANCELED : d.status;
-    if (d.sent != NULL)
+    if (d.sent != nullptr)
         d.sent(d.req, status);
-    else if (d.appended != NULL)
+    else if (d.appended != nullptr)
         d.appended(d.req, status);
-    else if (d.put != NULL)
+    else if (d.put != nullptr)
         d.put(d.req, status);
 }
 
@@ -68,7 +68,7 @@ static int io_init(struct raft_io *io, raft_id id, const char *address)
 static struct raft_buffer raft_copy(const struct buffer *from)
 {
     struct raft_buffer b = {raft_malloc(from->size + 1), from->size};
-    CHECK(b.base != NULL);
+    CHECK(b.base != nullptr);
     if (from->size > 0)
         memcpy(b.base, from->data, from->size);
     return b;
@@ -93,7 +93,7 @@ static struct raft_entry *entries_copy(const struct stored_entry *from, size_t c
 {
     size_t size = 1;
     if (count == 0)
-        return NULL;
+        return nullptr;
     for (size_t i = 0; i < count; i++)
         size += (from[i].data.size + 7) & ~(size_t)7;
     struct raft_entry *entries = raft_calloc(count, sizeof(*entries));
@@ -105,7 +105,7 @@ static struct raft_entry *entries_copy(const struct stored_entry *from, size_t c
         if (bytes > 0)
             memcpy(batch + at, from[i].data.data, bytes);
         else
-            entries[i].buf.base = NULL;
+            entries[i].buf.base = nullptr;
         at += (bytes + 7) & ~(size_t)7;
     }
     return entries;
@@ -118,7 +118,7 @@ static int io_load(struct raft_io *io, raft_term *term, raft_id *vote,
     struct raft_disk *d = &member_of(io)->disk;
     *term = d->term;
     *vote = d->vote;
-    *snapshot = d->snapshot.index > 0 ? snapshot_copy(&d->snapshot) : NULL;
+    *snapshot = d->snapshot.index > 0 ? snapshot_copy(&d->snapshot) : nullptr;
     if (d->start_index + d->entries.count <= d->snapshot.index) {
         uint64_t op = disk_begin(d, (struct disk_op){.kind = OP_TRUNCATE}); /* drop old log */
         disk_finish(d, op);
@@ -160,7 +160,7 @@ static int io_bootstrap(struct raft_io *io, const struct raft_configuration *con
         return RAFT_CANTBOOTSTRAP;
     CHECK(raft_configuration_encode(conf, &buf) == 0);
     d->term = 1;
-    struct raft_entry first = {1, RAFT_CHANGE, buf, NULL};
+    struct raft_entry first = {1, RAFT_CHANGE, buf, nullptr};
     vec_push(&d->entries, disk_entry(&first));
     raft_free(buf.base);
     return 0;
@@ -303,7 +303,7 @@ static void letter_arrived(struct event *e, bool canceled)
 {
     struct letter *l = CONTAINER_OF(e, struct letter, event);
     struct member *m = running;
-    if (canceled || m->recv == NULL || !peers_admit(m, l->from, l->to)) {
+    if (canceled || m->recv == nullptr || !peers_admit(m, l->from, l->to)) {
         letter_free(l);
     } else {
         l->message.server_id = l->from;
@@ -392,7 +392,7 @@ void commit_by_counting(struct member *m)
         int count = 0;
         FOR_EACH (other, world->members, VOTERS) {
             const struct stored_entry *same = disk_entry_at(&other->disk, i);
-            count += e != NULL && same != NULL && same->term == e->term;
+            count += e != nullptr && same != nullptr && same->term == e->term;
         }
         if (count <= VOTERS / 2 || e->term == raft->current_term || e->type == RAFT_CHANGE)
             return;
@@ -425,7 +425,7 @@ static void tick(struct event *e, bool canceled)
 {
     struct member *m = running;
     free(CONTAINER_OF(e, struct tick_event, event));
-    if (canceled || m->tick == NULL)
+    if (canceled || m->tick == nullptr)
         return;
     m->tick(&m->q->io);
     struct tick_event *next = mem_zalloc(sizeof(*next));
@@ -449,8 +449,8 @@ static int io_start(struct raft_io *io, unsigned msecs, raft_io_tick_cb on_tick,
 static void io_close(struct raft_io *io, raft_io_close_cb cb)
 {
     struct member *m = member_of(io);
-    m->tick = NULL;
-    m->recv = NULL;
+    m->tick = nullptr;
+    m->recv = nullptr;
     while (events_cancel(m, OWED_IO) > 0)
         continue; /* a callback may start a new operation */
     cb(io);
@@ -461,7 +461,7 @@ static void io_close(struct raft_io *io, raft_io_close_cb cb)
 void raft_requests_done(struct raft *raft)
 {
     void **list = raft->legacy.requests;
-    while (list[0] != NULL && list[0] != list) {
+    while (list[0] != nullptr && list[0] != list) {
         void **link = list[0];
         struct raft_apply *req = CONTAINER_OF(link, struct raft_apply, queue);
         list[0] = link[0];

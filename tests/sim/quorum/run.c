@@ -106,7 +106,7 @@ static void world_init(uint64_t seed)
     rng_init(&world->cuts, seed * 5 + 5);
     snprintf(world->folder, sizeof(world->folder), "%s/sim_quorum.XXXXXX",
              access("/dev/shm", W_OK) == 0 ? "/dev/shm" : "/tmp");
-    CHECK(mkdtemp(world->folder) != NULL);
+    CHECK(mkdtemp(world->folder) != nullptr);
     FOR_EACH (m, world->members, world->plan.members) {
         m->id = (int)(m - world->members);
         m->marker.node_id = -1;

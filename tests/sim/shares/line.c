@@ -33,15 +33,15 @@ void line_serve(struct world *w)
     if (w->yields || !wait_list_wants(&w->line, &w->sp, &offset) || offset >= w->log_end)
         return;
     struct share_seat *next = wait_list_next(&w->line);
-    const struct waiting *called = NULL;
-    if (next != NULL)
+    const struct waiting *called = nullptr;
+    if (next != nullptr)
         wait_list_call(&w->line, next);
     FOR_EACH (each, w->waiting, MEMBERS + 1) {
-        EXPECT(w, called == NULL || !each->seat.called, "two fetches are called at once");
+        EXPECT(w, called == nullptr || !each->seat.called, "two fetches are called at once");
         called = each->seat.called ? each : called;
     }
-    EXPECT(w, called != NULL, "%ld can go out, and no fetch is called", (long)offset);
-    FOR_EACH (each, w->waiting, called != NULL ? MEMBERS + 1 : 0)
+    EXPECT(w, called != nullptr, "%ld can go out, and no fetch is called", (long)offset);
+    FOR_EACH (each, w->waiting, called != nullptr ? MEMBERS + 1 : 0)
         EXPECT(w, !each->seat.seated || each->number >= called->number, "a fetch is passed over");
 }
 

@@ -121,7 +121,7 @@ static bool change(struct world *w, struct site *s, struct change_mirrored c,
                    struct command_mirror_end *end)
 {
     c.mirror = MIRROR;
-    c.topics = &(struct command_mirrored){TOPIC_ID, TOPIC_ID, end, end != NULL};
+    c.topics = &(struct command_mirrored){TOPIC_ID, TOPIC_ID, end, end != nullptr};
     c.topics_count = 1;
     bool done = submit(s, COMMAND(change_mirrored, &c));
     trace(w, "%c becomes %s%s", s->name, mirror_state_name(c.state), done ? "" : ": refused");
@@ -157,7 +157,7 @@ static void promotion_drive(struct world *w, struct site *s)
         w->counters[REVERSALS]++;
     } else if (one_in(w, 2)) {
         change(w, s, (struct change_mirrored){.from = PAIR_FOLLOWS, .state = MIRROR_FOLLOWING},
-               NULL);
+               nullptr);
     }
 }
 
@@ -246,15 +246,15 @@ static void act(struct world *w, struct site *s)
     t->runs = t->step == STEP_SEAL || t->step == STEP_WAIT || t->step == STEP_ASK;
     t->asks = t->step == STEP_ASK;
     if ((t->step == STEP_SEAL || t->step == STEP_FOLLOW) &&
-        image_find_mirror(s->img, MIRROR) == NULL)
+        image_find_mirror(s->img, MIRROR) == nullptr)
         mirror_create(w, s);
     if (t->step == STEP_SEAL)
-        change(w, s, (struct change_mirrored){.from = PAIR_OWN, .state = MIRROR_SEALED}, NULL);
+        change(w, s, (struct change_mirrored){.from = PAIR_OWN, .state = MIRROR_SEALED}, nullptr);
     else if (t->step == STEP_UNSEAL)
         w->counters[UNSEALS] += change(
             w, s,
             (struct change_mirrored){.from = MIRROR_BIT(MIRROR_SEALED), .state = MIRROR_PROMOTED},
-            NULL);
+            nullptr);
     else if (t->step == STEP_FOLLOW)
         follow(w, s);
 }
@@ -265,7 +265,7 @@ static void request_deliver(struct world *w, struct site *to)
            (struct change_mirrored){.from = MIRROR_BIT(MIRROR_FOLLOWING),
                                     .state = MIRROR_CLOSING,
                                     .attempt = PROMOTE_REVERSES},
-           NULL);
+           nullptr);
 }
 
 static void turn_step(struct world *w, struct site *s)

@@ -58,7 +58,7 @@ const struct decision *txn_decision(const struct sim *s, int64_t producer_id, in
     FOR_EACH (d, s->decisions.items, s->decisions.count)
         if (d->producer_id == producer_id && d->epoch == epoch)
             return d;
-    return NULL;
+    return nullptr;
 }
 
 static const struct decision *decision_of(const struct sim *s, const struct txn_record *r)
@@ -75,10 +75,10 @@ static void record(struct consumer *c, const struct batch_header *h)
     if (c->visible[id] || r->index != c->index)
         fail(s, "record %lld of a transaction is there twice", (long long)id);
     c->visible[id] = true;
-    if (d == NULL || !d->committed)
+    if (d == nullptr || !d->committed)
         fail(s, "record %lld at %lld can be read, but its transaction (%lld/%d) %s", (long long)id,
              (long long)h->base_offset, (long long)r->producer_id, r->epoch,
-             d == NULL ? "is open" : "was aborted");
+             d == nullptr ? "is open" : "was aborted");
 }
 
 /* After a producer wrote with a later epoch, no batch of an older epoch follows. */
@@ -120,7 +120,7 @@ static void check_whole(const struct consumer *c, int64_t start, int64_t end)
     for (size_t id = 0; id < s->txn_records.count; id++) {
         const struct txn_record *r = &s->txn_records.items[id];
         const struct decision *d = decision_of(s, r);
-        if (r->index == c->index && r->offset >= start && r->offset < end && d != NULL &&
+        if (r->index == c->index && r->offset >= start && r->offset < end && d != nullptr &&
             d->committed && !c->visible[id])
             fail(s, "record %zu at %lld cannot be read, but its transaction was committed", id,
                  (long long)r->offset);
@@ -129,9 +129,9 @@ static void check_whole(const struct consumer *c, int64_t start, int64_t end)
 
 void check_txns(struct sim *s, int index)
 {
-    const struct replica *r = s->plan.txns ? leading_replica(s, index) : NULL;
+    const struct replica *r = s->plan.txns ? leading_replica(s, index) : nullptr;
     struct promises *promises = &s->promises[index];
-    if (r == NULL)
+    if (r == nullptr)
         return;
     struct log *log = partition_log(r->partition);
     int64_t start = log_start_offset(log), at = start;
@@ -165,7 +165,7 @@ void check_txn_over(struct sim *s, int64_t producer_id, int16_t epoch)
 {
     for (int i = 0; i < s->plan.partitions; i++) {
         const struct replica *r = leading_replica(s, i);
-        if (r != NULL && log_txn_is_open(partition_log(r->partition), producer_id, epoch))
+        if (r != nullptr && log_txn_is_open(partition_log(r->partition), producer_id, epoch))
             fail(s, "the transaction %lld/%d is complete, but open in partition %d",
                  (long long)producer_id, epoch, i);
     }
@@ -213,7 +213,7 @@ static void check_copies_of(struct sim *s, int client)
     int *times = mem_zalloc(((size_t)end + 1) * sizeof(*times));
     FOR_EACH (r, s->txn_records.items, s->txn_records.count) {
         const struct decision *d = decision_of(s, r);
-        if (r->client != client || r->input < 0 || d == NULL || !d->committed)
+        if (r->client != client || r->input < 0 || d == nullptr || !d->committed)
             continue;
         if (r->input >= end || times[r->input]++ > 0)
             fail(s, "input %lld of client %d was copied %s", (long long)r->input, client,

@@ -297,11 +297,11 @@ void txn_init(struct sim *s)
 
 void txn_step(struct sim *s)
 {
-    if (!s->plan.txns || committed_topic(s) == NULL)
+    if (!s->plan.txns || committed_topic(s) == nullptr)
         return;
     for (int i = 0; s->now_ms % 4 == 0 && i < TXN_IDS; i++)
         client_turn(s, i);
     for (int n = 0; n < s->plan.nodes; n++)
-        if (s->nodes[n].up && !s->nodes[n].paused && s->nodes[n].wired != NULL)
+        if (s->nodes[n].up && !s->nodes[n].paused && s->nodes[n].wired != nullptr)
             txn_coordinate(s, n);
 }

@@ -14,7 +14,7 @@
 const struct image_slot *txn_slot(const struct sim *s, int n, int i)
 {
     const struct image *img = s->nodes[n].wired;
-    return img != NULL ? &img->slots[image_slot_of(txn_name(i))] : NULL;
+    return img != nullptr ? &img->slots[image_slot_of(txn_name(i))] : nullptr;
 }
 
 void txn_ask_take(struct sim *s, int n, const struct message *m)
@@ -24,7 +24,7 @@ void txn_ask_take(struct sim *s, int n, const struct message *m)
     struct command_txn_producer producer = {txn_name(m->producer), m->txn.producer_id,
                                             m->txn.epoch};
     const struct image_slot *slot = txn_slot(s, n, m->producer);
-    bool ours = slot != NULL && slot->node_id == n;
+    bool ours = slot != nullptr && slot->node_id == n;
     if (m->txn.what == COMMAND_INIT_TXN_PRODUCER && ours) {
         struct init_txn_producer c = {.transactional_id = producer.transactional_id,
                                       .timeout_ms = s->plan.txn_timeout_ms,
@@ -140,7 +140,7 @@ static void end_step(struct sim *s, int n, int i)
     struct node *node = &s->nodes[n];
     struct txn_ending *e = &node->txn_coordinator.endings[i];
     const struct image_topic *t = image_find_topic(node->wired, SLICE(TOPIC));
-    for (int index = 0; t != NULL && index < s->plan.partitions; index++) {
+    for (int index = 0; t != nullptr && index < s->plan.partitions; index++) {
         const struct image_partition *p = image_find_partition(t, index);
         if ((e->open & 1U << index) != 0 && s->now_ms >= e->due_ms[index] && p->leader >= 0)
             marker_send(s, n, i, index, p->leader);

@@ -68,7 +68,7 @@ void txn_produce_take(struct sim *s, int n, struct message *m)
                            .partitions = &at,
                            .partitions_count = 1,
                            .now_ms = node_stamp_ms(s, n),
-                           .slot_epoch = slot != NULL ? slot->epoch : 0};
+                           .slot_epoch = slot != nullptr ? slot->epoch : 0};
     struct buffer command = {0};
     command_encode_add_to_txn(&command, &c);
     struct queued *q = node_submit(s, n, COMMAND_ADD_TO_TXN, &command);
@@ -85,7 +85,7 @@ void txn_added(struct sim *s, int n, struct message *held, enum error_code err)
     struct partition *p = s->nodes[n].replicas[held->index].partition;
     struct batch_header h;
     CHECK(batch_header_decode(buffer_slice(&held->bytes), &h) == 0);
-    bool unchanged = p != NULL && partition_role(p) == PARTITION_LEADER &&
+    bool unchanged = p != nullptr && partition_role(p) == PARTITION_LEADER &&
                      partition_leader_epoch(p) == held->fetch.leader_epoch &&
                      log_txn_marker(partition_log(p), h.producer_id) == held->offset;
     if (err == ERR_NONE && !unchanged)

@@ -20,7 +20,7 @@ bool txn_offset_command(struct sim *s, int n, const struct message *m,
 {
     const struct image *img = s->nodes[n].wired;
     int32_t slot = image_slot_of(group_of(m->producer));
-    if (img == NULL || img->slots[slot].node_id != n)
+    if (img == nullptr || img->slots[slot].node_id != n)
         return false;
     int64_t now_ms = node_stamp_ms(s, n);
     struct command_offset offset = {.topic = SLICE(TOPIC),
@@ -56,7 +56,7 @@ int64_t txn_offset_committed(const struct sim *s, int i)
 static bool was_committed(const struct sim *s, const struct txn_commit *c)
 {
     const struct decision *d = txn_decision(s, c->producer_id, c->epoch);
-    return d != NULL && d->committed;
+    return d != nullptr && d->committed;
 }
 
 void txn_offsets_end(struct sim *s, int64_t producer_id, bool take_effect)

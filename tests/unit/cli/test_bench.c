@@ -12,7 +12,7 @@ TEST(rates_are_rising_numbers_of_megabytes)
     assert_int_equal(p.rates_count, 3);
     assert_memory_equal(p.rates, ((int64_t[]){1000, 2500000, 100000000000}), 3 * sizeof(int64_t));
     FOR_EACH (text, WRONG, ARRAY_COUNT(WRONG))
-        if (plan_rates_read(&p, *text) == NULL)
+        if (plan_rates_read(&p, *text) == nullptr)
             fail_msg("%s is taken", *text);
 }
 

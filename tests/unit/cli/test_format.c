@@ -43,9 +43,9 @@ static void gives(const char *form, const struct shown *record, const char *null
 
 TEST(kcats_tokens)
 {
-    gives("%t [%p] at %o: %k=%s\\n", &RECORD, NULL, "orders [3] at 42: k=v\xff\n");
-    gives("%K %S %T %h", &RECORD, NULL, "1 2 1771063200123 a=1,a=NULL");
-    gives("100%% \\x41\\t\\\\", &RECORD, NULL, "100% A\t\\");
+    gives("%t [%p] at %o: %k=%s\\n", &RECORD, nullptr, "orders [3] at 42: k=v\xff\n");
+    gives("%K %S %T %h", &RECORD, nullptr, "1 2 1771063200123 a=1,a=NULL");
+    gives("100%% \\x41\\t\\\\", &RECORD, nullptr, "100% A\t\\");
 }
 
 TEST(the_size_in_four_bytes)
@@ -64,20 +64,20 @@ TEST(the_size_in_four_bytes)
 TEST(null_and_empty_differ_in_size_only)
 {
     struct shown nothing = {.topic = RECORD.topic};
-    gives("%k|%s|%K|%S", &nothing, NULL, "||-1|-1");
+    gives("%k|%s|%K|%S", &nothing, nullptr, "||-1|-1");
     gives("%k|%s", &nothing, "NULL", "NULL|NULL");
     nothing.value = slice_of("", 0);
-    gives("%s|%S", &nothing, NULL, "|0");
+    gives("%s|%S", &nothing, nullptr, "|0");
 }
 
 TEST(bytes_in_other_forms)
 {
-    gives("%s{hex} %s{base64} %s{json} %k{json}", &RECORD, NULL,
+    gives("%s{hex} %s{base64} %s{json} %k{json}", &RECORD, nullptr,
           "76ff dv8= {\"base64\":\"dv8=\"} \"k\"");
-    gives("{%k}%k{x}", &RECORD, NULL, "{k}k{x}");
-    gives("%h{<%k:%v>\\n}", &RECORD, NULL, "<a:1>\n<a:>\n");
-    gives("%d %e", &RECORD, NULL, "2026-02-14T10:00:00.123Z 7");
-    gives("%d{strftime[%H:%M]}", &RECORD, NULL, "10:00");
+    gives("{%k}%k{x}", &RECORD, nullptr, "{k}k{x}");
+    gives("%h{<%k:%v>\\n}", &RECORD, nullptr, "<a:1>\n<a:>\n");
+    gives("%d %e", &RECORD, nullptr, "2026-02-14T10:00:00.123Z 7");
+    gives("%d{strftime[%H:%M]}", &RECORD, nullptr, "10:00");
 }
 
 TEST(an_unknown_token_is_named)

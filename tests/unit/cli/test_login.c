@@ -61,9 +61,9 @@ static void jaas(const char *config, const char *user, const char *password)
     struct settings s = {0};
     settings_put(&s, "sasl.jaas.config", config);
     struct buffer why = {0};
-    assert_int_equal(settings_jaas(&s, NULL, &s, &why), 0);
+    assert_int_equal(settings_jaas(&s, nullptr, &s, &why), 0);
     buffer_deinit(&why);
-    if (user == NULL) {
+    if (user == nullptr) {
         assert_null(setting(&s, "sasl.username"));
     } else {
         assert_string_equal(setting(&s, "sasl.username"), user);
@@ -80,7 +80,7 @@ TEST(credentials_of_a_java_client)
     jaas("X required\n  username = 'bob'\n  password=secret;", "bob", "secret");
     jaas("X required note=\" password=x\" username='bob' password=1+a//b", "bob", "1+a//b");
     jaas("X username = bob password=\"a\\\"\";;", "bob", "a\"");
-    jaas("X required myusername=\"x\";", NULL, NULL);
+    jaas("X required myusername=\"x\";", nullptr, nullptr);
 }
 
 TEST(names_of_both_libraries_are_one_setting)

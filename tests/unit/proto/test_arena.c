@@ -57,6 +57,6 @@ TEST(our_own_answers_ignore_the_limit)
     assert_true(slice_equals_text(text, "topic-7"));
     assert_true(slice_is_null(arena_copy(&a, SLICE_NULL)));
     struct slice empty = arena_text(&a, "");
-    assert_true(empty.data != NULL && empty.size == 0);
+    assert_true(empty.data != nullptr && empty.size == 0);
     arena_deinit(&a);
 }

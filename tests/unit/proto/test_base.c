@@ -90,7 +90,7 @@ TEST(buffer_grows)
     assert_non_null(buffer_slice(&b).data);
     for (int i = 0; i < 1000; i++)
         buffer_printf(&b, "%d,", i % 10);
-    buffer_append(&b, NULL, 0);
+    buffer_append(&b, nullptr, 0);
     buffer_append_slice(&b, SLICE("end"));
     assert_int_equal(b.size, 2003);
     assert_memory_equal(b.data + 1998, "9,end", 5);

@@ -29,7 +29,7 @@ TEST(reads_a_request_header_byte_by_byte)
     const uint8_t frame[] = {0, 18, 0, 3, 0, 0, 0, 42, 0, 2, 'm', 'e', 1, 0, 3, 'x', 'y', 'z', 7};
     struct wire_reader r;
     struct request_header h;
-    wire_reader_init(&r, slice_of(frame, sizeof(frame)), NULL);
+    wire_reader_init(&r, slice_of(frame, sizeof(frame)), nullptr);
     assert_int_equal(request_header_decode(&r, &h), 0);
     assert_int_equal(h.api_key, 18);
     assert_int_equal(h.api_version, 3);
@@ -37,7 +37,7 @@ TEST(reads_a_request_header_byte_by_byte)
     assert_true(slice_equals_text(h.client_id, "me"));
     assert_int_equal(wire_remaining(&r), 1);
     for (size_t size = 0; size < sizeof(frame) - 1; size++) {
-        wire_reader_init(&r, slice_of(frame, size), NULL);
+        wire_reader_init(&r, slice_of(frame, size), nullptr);
         assert_int_equal(request_header_decode(&r, &h), -EBADMSG);
     }
 }
@@ -47,7 +47,7 @@ TEST(client_id_may_be_null)
     const uint8_t frame[] = {0, 3, 0, 0, 0, 0, 0, 1, 0xff, 0xff};
     struct wire_reader r;
     struct request_header h;
-    wire_reader_init(&r, slice_of(frame, sizeof(frame)), NULL);
+    wire_reader_init(&r, slice_of(frame, sizeof(frame)), nullptr);
     assert_int_equal(request_header_decode(&r, &h), 0);
     assert_true(slice_is_null(h.client_id));
 }
@@ -72,7 +72,7 @@ TEST(request_frame_is_read_back)
         wire_writer_deinit(&w);
 
         struct wire_reader r;
-        wire_reader_init(&r, slice_of(bytes.data + 6, bytes.size - 6), NULL);
+        wire_reader_init(&r, slice_of(bytes.data + 6, bytes.size - 6), nullptr);
         assert_int_equal(wire_get_i32(&r), (int32_t)bytes.size - 10);
         struct request_header got;
         assert_int_equal(request_header_decode(&r, &got), 0);
@@ -105,7 +105,7 @@ TEST(response_frame_counts_spliced_bytes)
     const struct request_header header = {.api_key = API_FETCH, .api_version = 12};
     assert_int_equal(response_frame_encode(&w, &header, &out), 0);
     struct wire_reader r;
-    wire_reader_init(&r, buffer_slice(&bytes), NULL);
+    wire_reader_init(&r, buffer_slice(&bytes), nullptr);
     assert_int_equal(wire_get_i32(&r), (int32_t)bytes.size - 4 + 5000);
     int32_t correlation_id;
     assert_int_equal(response_header_decode(&r, API_FETCH, 12, &correlation_id), 0);

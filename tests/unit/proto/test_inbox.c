@@ -58,7 +58,7 @@ TEST(messages_of_each_writer_arrive_in_order)
         got += inbox_drain(&in);
     }
     for (int i = 0; i < WRITERS; i++) {
-        pthread_join(threads[i], NULL);
+        pthread_join(threads[i], nullptr);
         assert_int_equal(next_number[i], MESSAGES);
     }
     assert_int_equal(inbox_drain(&in), 0);

@@ -63,7 +63,7 @@ TEST(wrong_texts_are_refused)
     struct arena arena;
     arena_init(&arena, 0);
     for (size_t i = 0; i < sizeof(WRONG) / sizeof(*WRONG); i++)
-        if (read_text(&arena, WRONG[i]) != NULL)
+        if (read_text(&arena, WRONG[i]) != nullptr)
             fail_msg("%s was taken", WRONG[i]);
     arena_deinit(&arena);
 }

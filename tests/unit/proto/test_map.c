@@ -59,12 +59,12 @@ TEST(agrees_with_a_plain_array_over_random_changes)
         if (rng_below(&rng, 2) == 0) {
             void *value = &values[rng_below(&rng, ARRAY_COUNT(values))];
             assert_ptr_equal(map_put(&m, MAP_KEY(key), value), expected[key]);
-            count += expected[key] == NULL;
+            count += expected[key] == nullptr;
             expected[key] = value;
         } else {
             assert_ptr_equal(map_remove(&m, MAP_KEY(key)), expected[key]);
-            count -= expected[key] != NULL;
-            expected[key] = NULL;
+            count -= expected[key] != nullptr;
+            expected[key] = nullptr;
         }
         assert_int_equal(m.count, count);
     }

@@ -60,7 +60,7 @@ static int decode(const struct sample *s, struct slice bytes, struct buffer *enc
     void *message = mem_zalloc(s->kind->struct_size);
 
     int err = s->kind->decode(&r, s->version, message);
-    if (err == 0 && encoded_again != NULL) {
+    if (err == 0 && encoded_again != nullptr) {
         assert_int_equal(wire_remaining(&r), 0);
         encode(s->kind, s->version, message, encoded_again);
     }
@@ -109,7 +109,7 @@ static void check_prefixes(struct sample *s, uint64_t seed)
     rng_init(&rng, seed);
     size_t size = 0;
     while (size < s->bytes.size) {
-        int err = decode(s, slice_of(s->bytes.data, size), NULL);
+        int err = decode(s, slice_of(s->bytes.data, size), nullptr);
         if (err != -EBADMSG && err != -ENOMEM)
             fail_msg("%s v%d: %d of %d bytes gave %d", s->api->name, s->version, (int)size,
                      (int)s->bytes.size, err);
@@ -134,7 +134,7 @@ static void check_mutations(struct sample *s, uint64_t seed)
         memcpy(saved, s->bytes.data + at, run);
         for (size_t i = 0; i < run; i++)
             s->bytes.data[at + i] = nasty[rng_below(&rng, sizeof(nasty))];
-        int err = decode(s, buffer_slice(&s->bytes), NULL);
+        int err = decode(s, buffer_slice(&s->bytes), nullptr);
         assert_true(err == 0 || err == -EBADMSG || err == -ENOMEM);
         memcpy(s->bytes.data + at, saved, run);
     }
@@ -151,9 +151,9 @@ TEST(refuses_versions_that_the_schema_lacks)
     for (size_t i = 0; i < api_table_count; i++) {
         struct sample s = {.api = &api_table[i], .kind = &api_table[i].request};
         s.version = (int16_t)(s.api->version_min - 1);
-        assert_int_equal(decode(&s, slice_of(zeros, sizeof(zeros)), NULL), -EBADMSG);
+        assert_int_equal(decode(&s, slice_of(zeros, sizeof(zeros)), nullptr), -EBADMSG);
         s.version = (int16_t)(s.api->version_codec_max + 1);
-        assert_int_equal(decode(&s, slice_of(zeros, sizeof(zeros)), NULL), -EBADMSG);
+        assert_int_equal(decode(&s, slice_of(zeros, sizeof(zeros)), nullptr), -EBADMSG);
     }
 }
 
@@ -217,13 +217,13 @@ TEST(null_and_empty_array_are_told_apart)
     const uint8_t null_array[] = {0xff, 0xff, 0xff, 0xff}, empty_array[] = {0, 0, 0, 0};
     struct wire_reader r;
     struct metadata_request in;
-    wire_reader_init(&r, slice_of(null_array, 4), NULL);
+    wire_reader_init(&r, slice_of(null_array, 4), nullptr);
     assert_int_equal(metadata_request_decode(&r, 1, &in), 0);
     assert_int_equal(in.topics_count, -1);
-    wire_reader_init(&r, slice_of(empty_array, 4), NULL);
+    wire_reader_init(&r, slice_of(empty_array, 4), nullptr);
     assert_int_equal(metadata_request_decode(&r, 1, &in), 0);
     assert_int_equal(in.topics_count, 0);
-    wire_reader_init(&r, slice_of(null_array, 4), NULL);
+    wire_reader_init(&r, slice_of(null_array, 4), nullptr);
     assert_int_equal(metadata_request_decode(&r, 0, &in), -EBADMSG); /* v0 has no null */
 }
 
@@ -232,7 +232,7 @@ TEST(unknown_tags_are_skipped)
     /* ApiVersions v3: two strings, then tags 7 (two bytes) and 200 (none). */
     const uint8_t frame[] = {2, 'a', 2, 'b', 2, 7, 2, 0xde, 0xad, 0xc8, 1, 0};
     struct wire_reader r;
-    wire_reader_init(&r, slice_of(frame, sizeof(frame)), NULL);
+    wire_reader_init(&r, slice_of(frame, sizeof(frame)), nullptr);
     struct api_versions_request in;
     assert_int_equal(api_versions_request_decode(&r, 3, &in), 0);
     assert_int_equal(wire_remaining(&r), 0);
@@ -251,13 +251,13 @@ TEST(a_tag_must_hold_its_value_exactly)
     fetch_request_encode(&w, 15, &out);
     assert_int_equal(bytes.data[bytes.size - 14], 13);
     struct wire_reader r;
-    wire_reader_init(&r, buffer_slice(&bytes), NULL);
+    wire_reader_init(&r, buffer_slice(&bytes), nullptr);
     assert_int_equal(fetch_request_decode(&r, 15, &out), 0);
     assert_int_equal(out.replica_state.replica_epoch, 7);
 
     for (int size = 0; size < 13; size++) {
         bytes.data[bytes.size - 14] = (uint8_t)size;
-        wire_reader_init(&r, buffer_slice(&bytes), NULL);
+        wire_reader_init(&r, buffer_slice(&bytes), nullptr);
         assert_int_equal(fetch_request_decode(&r, 15, &out), -EBADMSG);
     }
     wire_writer_deinit(&w);
@@ -321,7 +321,7 @@ TEST(null_where_none_may_stand_is_written_as_empty)
     join_group_response_encode(&w, 6, &out);
     struct wire_reader r;
     struct join_group_response in;
-    wire_reader_init(&r, buffer_slice(&bytes), NULL);
+    wire_reader_init(&r, buffer_slice(&bytes), nullptr);
     assert_int_equal(join_group_response_decode(&r, 6, &in), 0);
     assert_true(!slice_is_null(in.protocol_name) && in.protocol_name.size == 0);
     wire_writer_deinit(&w);

@@ -11,5 +11,5 @@ TEST(a_place_has_each_line_of_its_bytes_and_no_other)
     assert_int_equal(prefetch_pack(memory + 63, 2), first + 2);
     assert_int_equal(prefetch_pack(memory + 70, 128), first + CACHE_LINE + 3);
     assert_int_equal(prefetch_pack(memory, sizeof(memory)), first + 63);
-    assert_int_equal(prefetch_pack(NULL, 100), 0);
+    assert_int_equal(prefetch_pack(nullptr, 100), 0);
 }

@@ -13,12 +13,12 @@ static char *read_all(const void *bytes, size_t size)
     struct buffer out = {0}, decoded;
     struct properties p = {0};
     const char *error = text_decode(slice_of(bytes, size), &decoded);
-    if (error != NULL)
+    if (error != nullptr)
         return slice_to_text(slice_from_text(error));
     error = properties_parse(&p, buffer_slice(&decoded));
     FOR_EACH (it, p.list.items, p.list.count)
         buffer_printf(&out, "%d %s=%s|", it->line, it->key, it->value);
-    if (error != NULL)
+    if (error != nullptr)
         buffer_printf(&out, "%d is wrong", p.wrong_line);
     properties_deinit(&p);
     buffer_deinit(&decoded);

@@ -38,7 +38,7 @@ static bool decode(const struct schema *s, struct buffer *json)
 static void assert_refused(bool accepted, const char *words)
 {
     buffer_append(&why, "", 1);
-    if (accepted || strstr((char *)why.data, words) == NULL)
+    if (accepted || strstr((char *)why.data, words) == nullptr)
         fail_msg("expected \"%s\", got \"%s\"", words, why.data);
     buffer_clear(&why);
 }
@@ -94,7 +94,7 @@ TEST(deep_records_are_refused)
     add("\x14", SCHEMA_DEPTH_MAX);
     assert_true(decode(s, &out));
     add("\x13", 100000);
-    assert_refused(decode(s, NULL), "nested deeper than 100");
+    assert_refused(decode(s, nullptr), "nested deeper than 100");
     add("{\"m\":", 200);
     add("null", 1);
     add("}", 200);
@@ -109,7 +109,7 @@ TEST(a_small_record_with_huge_json_is_valid_but_not_shown)
     add("=3;}", 1);
     struct schema *s = parse();
     add("\x0a\x02\x10\x01", 20000);
-    assert_true(decode(s, NULL));
+    assert_true(decode(s, nullptr));
     add("\x0a\x02\x10\x01", 20000);
     assert_refused(decode(s, &out), "bytes as JSON");
     schema_free(s);

@@ -152,7 +152,7 @@ TEST(posix_forms_mean_what_the_c_library_takes_them_for)
         regmatch_t at;
         struct regex *ours;
         assert_int_equal(regcomp(&theirs, PATTERNS[i], REG_EXTENDED), 0);
-        if (regex_new(REGEX_NAMES, slice_from_text(PATTERNS[i]), &ours, NULL) != 0)
+        if (regex_new(REGEX_NAMES, slice_from_text(PATTERNS[i]), &ours, nullptr) != 0)
             fail_msg("refused: %s", PATTERNS[i]);
         for (size_t k = 0; k < ARRAY_COUNT(NAMES); k++) {
             bool whole = regexec(&theirs, NAMES[k], 1, &at, 0) == 0 && at.rm_so == 0 &&

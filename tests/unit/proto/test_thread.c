@@ -21,6 +21,6 @@ TEST(stack_does_not_depend_on_the_default)
     pthread_t thread;
     size_t bytes = 0;
     assert_int_equal(thread_start(&thread, &BACKGROUND, "measure", measure_stack, &bytes), 0);
-    assert_int_equal(pthread_join(thread, NULL), 0);
+    assert_int_equal(pthread_join(thread, nullptr), 0);
     assert_in_range(bytes, 7 << 20, 16 << 20);
 }

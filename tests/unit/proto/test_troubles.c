@@ -21,7 +21,7 @@ static void heard(void *arg, const char *event, const char *fmt, va_list facts)
 
 static int begin(void **state)
 {
-    static const struct log_listener listener = {heard, NULL};
+    static const struct log_listener listener = {heard, nullptr};
     (void)state;
     log_set_listener(&listener);
     t = troubles_new(1, now_ms);
@@ -59,12 +59,12 @@ KIT_TEST(a_lasting_trouble_is_logged_once_and_has_the_last_error)
     assert_int_equal(shown(), 0); /* one failure does not last */
     troubles_note(t, TROUBLE_BROKER_PORT, 2, "b:1", "second");
     troubles_note(t, TROUBLE_BROKER_PORT, 2, "b:2", "third\n\x1b");
-    troubles_clear(t, TROUBLE_FETCH, 2, NULL);
+    troubles_clear(t, TROUBLE_FETCH, 2, nullptr);
     assert_int_equal(shown(), 1);
     assert_string_equal(seen.all.items[0].error, "third??");
     assert_int_equal(seen.all.items[0].since_ms, 0);
     assert_int_equal(lines, 1);
-    troubles_clear(t, TROUBLE_BROKER_PORT, 2, NULL);
+    troubles_clear(t, TROUBLE_BROKER_PORT, 2, nullptr);
     assert_int_equal(shown(), 0);
     assert_int_equal(lines, 2);
 }
@@ -74,7 +74,7 @@ KIT_TEST(failures_between_successes_are_not_told)
     for (; time_ms < 5 * TROUBLE_LASTS_MS; time_ms += 500) {
         troubles_note(t, TROUBLE_LOOKUP, -1, "b", "no");
         troubles_clear(t, TROUBLE_LOOKUP, -1, "b");
-        troubles_set(NULL, TROUBLE_LOOKUP, -1, "b", "no");
+        troubles_set(nullptr, TROUBLE_LOOKUP, -1, "b", "no");
     }
     assert_int_equal(lines, 0);
 }
@@ -86,10 +86,10 @@ KIT_TEST(nodes_that_left_and_old_failures_are_forgotten)
     troubles_note(t, TROUBLE_FETCH, 2, "b:1", "no");
     time_ms += TROUBLE_LASTS_MS;
     troubles_note(t, TROUBLE_FETCH, 2, "b:1", "no");
-    troubles_sweep(t, is_node_3, NULL);
+    troubles_sweep(t, is_node_3, nullptr);
     assert_int_equal(shown(), 2);
     time_ms += TROUBLE_FORGET_MS;
-    troubles_sweep(t, is_node_3, NULL);
+    troubles_sweep(t, is_node_3, nullptr);
     assert_int_equal(shown(), 1);
     assert_string_equal(seen.all.items[0].where, "/a");
 }

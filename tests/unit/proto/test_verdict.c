@@ -10,8 +10,8 @@ static struct verdict judged(const char *nodes, int32_t controller, enum verdict
     int32_t count = 0;
     for (const char *c = nodes; *c != '\0'; c++, count++)
         roll[count] = (struct roll_row){.node = count + 1,
-                                        .votes = strchr("VvCc", *c) != NULL,
-                                        .serves = strchr("VvBb", *c) != NULL,
+                                        .votes = strchr("VvCc", *c) != nullptr,
+                                        .serves = strchr("VvBb", *c) != nullptr,
                                         .silent = *c >= 'a'};
     return verdict_of((struct verdict_facts){1, controller, lease, roll, count});
 }

@@ -26,12 +26,12 @@ static int end(void **state)
 
 static void read_written(void)
 {
-    wire_reader_init(&r, buffer_slice(&out), NULL);
+    wire_reader_init(&r, buffer_slice(&out), nullptr);
 }
 
 static void read_bytes(const uint8_t *bytes, size_t size)
 {
-    wire_reader_init(&r, slice_of(bytes, size), NULL);
+    wire_reader_init(&r, slice_of(bytes, size), nullptr);
 }
 
 #define READ(...) read_bytes((const uint8_t[]){__VA_ARGS__}, sizeof((const uint8_t[]){__VA_ARGS__}))
@@ -118,9 +118,9 @@ WIRE_TEST(strings_tell_null_from_empty)
         read_written();
         assert_true(slice_is_null(wire_get_string(&r, flexible, true)));
         struct slice empty = wire_get_string(&r, flexible, true);
-        assert_true(empty.data != NULL && empty.size == 0);
+        assert_true(empty.data != nullptr && empty.size == 0);
         assert_true(slice_equals_text(wire_get_string(&r, flexible, false), "kafka"));
-        assert_true(wire_get_string(&r, flexible, false).data != NULL);
+        assert_true(wire_get_string(&r, flexible, false).data != nullptr);
         assert_int_equal(r.err, 0);
     }
 }

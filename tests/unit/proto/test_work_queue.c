@@ -32,7 +32,7 @@ static void hang(void *arg)
 TEST(urgent_jobs_run_first_and_each_kind_in_its_order)
 {
     struct work_queue *q = begin(1);
-    work_queue_run(q, hang, NULL);
+    work_queue_run(q, hang, nullptr);
     sem_wait(&entered);
     work_queue_run(q, note, "c");
     work_queue_run_urgent(q, note, "a");
@@ -50,7 +50,7 @@ TEST(a_folder_whose_threads_all_hang_holds_up_no_other)
     assert_ptr_equal(work_queue_for(q, -1), q);
     for (int dir = 1; dir >= -1; dir--) {
         for (int i = 0; i < 3; i++) {
-            work_queue_run(work_queue_for(q, dir), hang, NULL);
+            work_queue_run(work_queue_for(q, dir), hang, nullptr);
             sem_wait(&entered);
         }
     }

@@ -175,7 +175,7 @@ static inline int fail_once_setup(void **state)
 static inline void fail_once_begin(void)
 {
     assert_int_equal(partition_folder_remove(&fs_real, test_folder), 0);
-    assert_int_equal(fs_real.make_dir(NULL, test_folder), 0);
+    assert_int_equal(fs_real.make_dir(nullptr, test_folder), 0);
     faults.synced_count = 0;
 }
 

@@ -173,8 +173,8 @@ static int replicas_setup(void **state)
 {
     int rc = folder_setup(state);
     memset(&gate, 0, sizeof(gate));
-    pthread_mutex_init(&gate.lock, NULL);
-    pthread_cond_init(&gate.changed, NULL);
+    pthread_mutex_init(&gate.lock, nullptr);
+    pthread_cond_init(&gate.changed, nullptr);
     gate.of = ".log";
     gate.fs = fs_real;
     gate.fs.open = gate_open;
@@ -193,7 +193,7 @@ static int remove_below(void *arg, const char *name)
 static int replicas_teardown(void **state)
 {
     (void)state;
-    (void)fs_real.list(NULL, test_folder, remove_below, test_folder);
+    (void)fs_real.list(nullptr, test_folder, remove_below, test_folder);
     file_cache_unref(faults.fs.files);
     return rmdir(test_folder);
 }
@@ -212,7 +212,7 @@ static inline struct replicas *start_on_two(void)
     struct replicas *rs;
     for (int i = 0; i < 2; i++) {
         snprintf(folders[i], sizeof(folders[i]), "%s/%c", test_folder, 'a' + i);
-        assert_int_equal(fs_real.make_dir(NULL, folders[i]), 0);
+        assert_int_equal(fs_real.make_dir(nullptr, folders[i]), 0);
     }
     struct replicas_options options = {
         .node_id = ME,
@@ -240,7 +240,7 @@ static inline int dir_of(struct replicas *rs, int32_t index)
 static inline void empty_folders(void)
 {
     for (int i = 0; i < 2; i++) {
-        (void)fs_real.list(NULL, folders[i], remove_below, folders[i]);
+        (void)fs_real.list(nullptr, folders[i], remove_below, folders[i]);
         assert_int_equal(rmdir(folders[i]), 0);
     }
 }
@@ -308,7 +308,7 @@ static inline enum error_code replica_append(struct replicas *rs, struct replica
                                              int16_t acks, struct partition_append_result *out)
 {
     (void)rs;
-    return replica_append_checked(r, batch, size, header, acks, NULL, NULL, out);
+    return replica_append_checked(r, batch, size, header, acks, nullptr, nullptr, out);
 }
 
 static inline enum error_code produce_as(struct replicas *rs, struct replica *r, int16_t acks,
@@ -345,7 +345,7 @@ static inline void follower_at(struct replicas *rs, struct replica *r, int32_t n
 static inline int64_t watermark_of(struct replica *r)
 {
     mutex_lock(&r->lock);
-    int64_t watermark = r->partition != NULL ? partition_high_watermark(r->partition) : -1;
+    int64_t watermark = r->partition != nullptr ? partition_high_watermark(r->partition) : -1;
     mutex_unlock(&r->lock);
     return watermark;
 }
@@ -353,7 +353,7 @@ static inline int64_t watermark_of(struct replica *r)
 static inline int64_t end_of(struct replica *r)
 {
     mutex_lock(&r->lock);
-    int64_t end = r->partition != NULL ? log_end_offset(partition_log(r->partition)) : -1;
+    int64_t end = r->partition != nullptr ? log_end_offset(partition_log(r->partition)) : -1;
     mutex_unlock(&r->lock);
     return end;
 }

@@ -72,7 +72,7 @@ REPLICAS_TEST(checkpoints_are_written_while_it_runs)
     fill(rs);
     for (int i = 0; i < WAIT_S * 100 && strcmp(text, "0\n1\nt 0 6\n") != 0; i++) {
         struct timespec pause = {.tv_nsec = 10000000};
-        nanosleep(&pause, NULL);
+        nanosleep(&pause, nullptr);
         if (exists("replication-offset-checkpoint"))
             checkpoint_text("replication-offset-checkpoint", text);
     }
@@ -135,7 +135,7 @@ REPLICAS_TEST(a_lost_or_damaged_checkpoint_means_zero)
 static int open_but_for_recovery_points(void *arg, const char *path, enum fs_open_mode mode,
                                         struct fs_file *file)
 {
-    if (strstr(path, "recovery-point-offset-checkpoint") != NULL)
+    if (strstr(path, "recovery-point-offset-checkpoint") != nullptr)
         return -EIO;
     return gate_open(arg, path, mode, file);
 }
@@ -320,7 +320,7 @@ REPLICAS_TEST(what_was_written_after_a_truncation_is_missed_as_well)
 
 static int rename_unless_cleaned_offsets(void *arg, const char *from, const char *to)
 {
-    return strstr(to, "cleaner-offset") != NULL ? -ENOSPC : fs_real.rename(arg, from, to);
+    return strstr(to, "cleaner-offset") != nullptr ? -ENOSPC : fs_real.rename(arg, from, to);
 }
 
 static int64_t cleaned_offset_of_copy(struct live_dir *d)
@@ -370,7 +370,7 @@ REPLICAS_TEST(a_running_backup_sees_a_lower_cleaned_offset_at_once)
 
 static int rename_unless_recovery_points(void *arg, const char *from, const char *to)
 {
-    return strstr(to, "recovery-point") != NULL ? -ENOSPC : fs_real.rename(arg, from, to);
+    return strstr(to, "recovery-point") != nullptr ? -ENOSPC : fs_real.rename(arg, from, to);
 }
 
 /* Only the old cleaned offset explains a log that ends in a gap below its truncation. */
@@ -426,7 +426,7 @@ REPLICAS_TEST(a_cleaned_offset_from_before_a_truncation_counts_for_no_start_and_
 
 static int rename_unless_log_starts(void *arg, const char *from, const char *to)
 {
-    bool fails = strstr(to, "log-start-offset") != NULL && strstr(to, "/t-0/") == NULL;
+    bool fails = strstr(to, "log-start-offset") != nullptr && strstr(to, "/t-0/") == nullptr;
     return fails ? -ENOSPC : fs_real.rename(arg, from, to);
 }
 

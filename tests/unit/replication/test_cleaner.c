@@ -162,7 +162,7 @@ REPLICAS_TEST(dirty_logs_are_compacted_while_they_grow)
 static bool is_compacting(struct replica *r)
 {
     mutex_lock(&r->lock);
-    bool begun = partition_log(r->partition)->compaction != NULL;
+    bool begun = partition_log(r->partition)->compaction != nullptr;
     mutex_unlock(&r->lock);
     return begun;
 }

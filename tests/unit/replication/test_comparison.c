@@ -30,7 +30,7 @@ static int draw(int below)
 
 static bool is_newest(const struct model *m, int offset)
 {
-    return memchr(m->keys + offset + 1, m->keys[offset], (size_t)(RECORDS - offset - 1)) == NULL;
+    return memchr(m->keys + offset + 1, m->keys[offset], (size_t)(RECORDS - offset - 1)) == nullptr;
 }
 
 /* Equal logs. Compacted ones are so up to different offsets, and have purged up to others. */
@@ -114,7 +114,7 @@ static int64_t compare(struct comparison *c, void (*meanwhile)(void))
         assert_true(questions < 5000);
         now_ms += c->pause_ms;
         FOR_EACH (r, c->replicas.items, 3) {
-            if (meanwhile != NULL)
+            if (meanwhile != nullptr)
                 meanwhile();
             if (!r->asked)
                 continue;
@@ -149,7 +149,7 @@ TEST(equal_logs_are_equal_while_their_starts_rise)
     for (uint64_t seed = 0; seed < 100; seed++) {
         struct comparison c;
         models_make(seed, seed % 2);
-        compare(&c, seed % 4 < 2 ? retain : NULL);
+        compare(&c, seed % 4 < 2 ? retain : nullptr);
         assert_true(c.position >= RECORDS);
         assert_verdict(&c, -1, VERDICT_EQUAL, -1);
     }
@@ -166,7 +166,7 @@ TEST(the_first_difference_is_found_also_where_a_replica_has_not_begun)
         models[node].values[offset] = models[node].values[RECORDS - 1] = 7;
         if (node > 0) /* in a tie, the leader is taken to be right */
             models[3 - node].start = draw(RECORDS);
-        compare(&c, NULL);
+        compare(&c, nullptr);
         assert_verdict(&c, node, VERDICT_DIFFERS, offset);
     }
 }
@@ -181,7 +181,7 @@ TEST(a_value_whose_tombstone_was_missed_differs)
     }
     models[0].values[10] = models[2].values[10] = 1;
     models[0].values[150] = TOMBSTONE;
-    compare(&c, NULL);
+    compare(&c, nullptr);
     assert_verdict(&c, 2, VERDICT_DIFFERS, 10);
 }
 
@@ -203,12 +203,12 @@ TEST(replicas_are_waited_for_only_so_long)
         models_make(i, i % 2);
         models[1].error = cases[i / 2].error;
         models[1].errors = cases[i / 2].errors;
-        assert_true(compare(&c, NULL) < 11000);
+        assert_true(compare(&c, nullptr) < 11000);
         assert_verdict(&c, 1, cases[i / 2].verdict, -1);
     }
     models_make(1, false);
     models[2].end = 120;
-    assert_in_range(compare(&c, NULL), 10000, 11000);
+    assert_in_range(compare(&c, nullptr), 10000, 11000);
     assert_verdict(&c, 2, VERDICT_BEHIND, 120);
 }
 

@@ -42,10 +42,10 @@ static enum error_code apply_to(struct replicas *rs, int32_t index, struct parti
 static bool is_online(struct replicas *rs, int32_t index)
 {
     struct replica *r = replicas_find(rs, topic_t, index);
-    if (r == NULL)
+    if (r == nullptr)
         return false;
     mutex_lock(&r->lock);
-    bool online = r->partition != NULL;
+    bool online = r->partition != nullptr;
     mutex_unlock(&r->lock);
     replica_unref(r);
     return online;

@@ -152,11 +152,11 @@ static void large_file_make(void)
     disk_init(&disk, &below, test_folder);
     atomic_store(&disk.pieces.on, true);
     snprintf(path, sizeof(path), "%s/large", test_folder);
-    assert_int_equal(fs_real.open(NULL, path, FS_CREATE_NEW, &file), 0);
+    assert_int_equal(fs_real.open(nullptr, path, FS_CREATE_NEW, &file), 0);
     char *bytes = memset(mem_alloc(FILE_BYTES), 'x', FILE_BYTES);
     assert_int_equal(fs_write_at(&fs_real, file, bytes, FILE_BYTES, 0), 0);
     free(bytes);
-    fs_real.close(NULL, file);
+    fs_real.close(nullptr, file);
 }
 
 static void assert_whole(int fd)
@@ -192,7 +192,7 @@ LOG_TEST(a_thread_with_a_loan_leaves_the_freeing_to_another)
     pieces_turn_begin(&disk, &turn);
     waiting_set_hook(&hook);
     assert_int_equal(disk.fs.remove(&disk, path), 0);
-    waiting_set_hook(NULL);
+    waiting_set_hook(nullptr);
     assert_int_equal(atomic_load(&disk.files_to_free), 1);
     pieces_turn_end(&disk, &turn, 0);
     disk_deinit(&disk);

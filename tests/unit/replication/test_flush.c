@@ -20,7 +20,7 @@ static int noting_open(void *arg, const char *path, enum fs_open_mode mode, stru
 {
     int rc = gate_open(arg, path, mode, file);
     const char *folder = strstr(path, "/t-");
-    if (rc == 0 && folder != NULL)
+    if (rc == 0 && folder != nullptr)
         synced.of[file->fd] = folder[3];
     return rc;
 }
@@ -98,16 +98,16 @@ static int flusher_count(void *count, const char *thread)
     char path[64], name[16] = "";
     snprintf(path, sizeof(path), "/proc/self/task/%s/comm", thread);
     FILE *f = fopen(path, "re");
-    if (f == NULL)
+    if (f == nullptr)
         return 0;
-    *(int *)count += fgets(name, sizeof(name), f) != NULL && strcmp(name, "flush\n") == 0;
+    *(int *)count += fgets(name, sizeof(name), f) != nullptr && strcmp(name, "flush\n") == 0;
     return fclose(f);
 }
 
 static int flushers(void)
 {
     int count = 0;
-    assert_int_equal(fs_real.list(NULL, "/proc/self/task", flusher_count, &count), 0);
+    assert_int_equal(fs_real.list(nullptr, "/proc/self/task", flusher_count, &count), 0);
     return count;
 }
 

@@ -34,11 +34,11 @@ LOG_TEST(making_and_deleting_it_syncs_nothing)
     log_close(log);
     log = reopen(&config, false, 0);
     assert_int_equal(log_begin_epoch(log, 7), ERR_NONE);
-    assert_int_equal(log_latest_epoch(log, NULL), 7);
+    assert_int_equal(log_latest_epoch(log, nullptr), 7);
     assert_int_equal(log_delete(log), 0);
     assert_int_equal(faults.syncs, 0);
     assert_int_equal(faults.dir_syncs, 0);
-    assert_int_equal(fs_real.make_dir(NULL, test_folder), 0);
+    assert_int_equal(fs_real.make_dir(nullptr, test_folder), 0);
 }
 
 LOG_TEST(the_first_flush_makes_all_of_it_durable)
@@ -93,17 +93,17 @@ LOG_TEST(a_full_disk_refuses_the_first_batch_until_there_is_room)
     log_close(log);
     power_cut();
     log = reopen(&config, false, 1);
-    assert_int_equal(log_latest_epoch(log, NULL), 2);
+    assert_int_equal(log_latest_epoch(log, nullptr), 2);
     log_close(log);
 }
 
 LOG_TEST(a_half_made_folder_is_used_again)
 {
-    static const char *const metadata[] = {NULL, "", "version: 0\ntopic_id: AAAA"};
+    static const char *const metadata[] = {nullptr, "", "version: 0\ntopic_id: AAAA"};
     for (size_t i = 0; i < ARRAY_COUNT(metadata); i++) {
         log_close(open_as((struct uuid){{1}}));
         assert_int_equal(unlink(in_folder("partition.metadata")), 0);
-        if (metadata[i] != NULL)
+        if (metadata[i] != nullptr)
             write_file("partition.metadata", metadata[i]);
         struct log *log = open_as((struct uuid){{2}});
         append(log, 2, 0);
@@ -114,7 +114,7 @@ LOG_TEST(a_half_made_folder_is_used_again)
         log_close(log);
         assert_int_equal(partition_folder_remove(&fs_real, test_folder), 0);
     }
-    assert_int_equal(fs_real.make_dir(NULL, test_folder), 0);
+    assert_int_equal(fs_real.make_dir(nullptr, test_folder), 0);
 }
 
 LOG_TEST(what_a_half_made_folder_holds_is_never_taken_for_another_topics)
@@ -201,9 +201,9 @@ LOG_TEST(preallocated_blocks_are_taken_at_once_and_given_back)
 {
     struct log_config config = log_config_default();
     struct fs_file probe;
-    assert_int_equal(fs_real.open(NULL, in_folder("probe"), FS_CREATE, &probe), 0);
-    int unsupported = fs_real.reserve(NULL, probe, 4096);
-    fs_real.close(NULL, probe);
+    assert_int_equal(fs_real.open(nullptr, in_folder("probe"), FS_CREATE, &probe), 0);
+    int unsupported = fs_real.reserve(nullptr, probe, 4096);
+    fs_real.close(nullptr, probe);
     assert_int_equal(unlink(in_folder("probe")), 0);
     if (unsupported != 0)
         skip();

@@ -65,7 +65,7 @@ static int setup(void **state)
     int rc = replicas_setup(state);
     for (int i = 0; i < 2; i++) {
         snprintf(folders[i], sizeof(folders[i]), "%s/%c", test_folder, 'a' + i);
-        assert_int_equal(fs_real.make_dir(NULL, folders[i]), 0);
+        assert_int_equal(fs_real.make_dir(nullptr, folders[i]), 0);
     }
     gate.fs.open = harmed_open;
     gate.fs.rename = harmed_rename;
@@ -214,7 +214,7 @@ KIT_TEST(a_network_thread_that_sent_a_deleted_segment_does_not_free_it)
     frees_hang = true;
     thread_set_role(&NET);
     out.log.range.release(out.log.range.owner);
-    thread_set_role(NULL);
+    thread_set_role(nullptr);
     AWAIT(a_free_hangs);
     frees_hang = false;
     replicas_close(rs);
@@ -265,8 +265,8 @@ static void *cut_after_one_record(void *r)
 {
     struct fetched answer = {.leader_epoch = 2, .diverging_epoch = 1, .diverging_end_offset = 1};
     bool flush_pending;
-    CHECK(replica_fetched(NULL, r, &answer, &flush_pending) == ERR_NONE);
-    return NULL;
+    CHECK(replica_fetched(nullptr, r, &answer, &flush_pending) == ERR_NONE);
+    return nullptr;
 }
 
 static bool is_being_cut(struct replica *r)
@@ -289,13 +289,13 @@ KIT_TEST(a_role_comes_after_a_truncation_and_nobody_waits_for_it)
     (void)produce(rs, r);
     gate_await(&gate.waiting, 1);
     assert_int_equal(role(rs, 2, 2), ERR_NONE);
-    assert_int_equal(pthread_create(&thread, NULL, cut_after_one_record, r), 0);
+    assert_int_equal(pthread_create(&thread, nullptr, cut_after_one_record, r), 0);
     AWAIT(is_being_cut(r));
     assert_true(replicas_works(rs, topic_t, 0));
     assert_int_equal(role(rs, ME, 3), ERR_REPLICA_NOT_AVAILABLE);
     assert_false(replicas_report(rs, topic_t, 0, &report));
     gate_set(false);
-    pthread_join(thread, NULL);
+    pthread_join(thread, nullptr);
     assert_int_equal(roles_due, 1);
     assert_int_equal(role(rs, ME, 3), ERR_NONE);
     assert_int_equal(end_of(r), 1);
@@ -312,14 +312,14 @@ KIT_TEST(a_replica_that_is_being_truncated_accepts_a_disk_move)
     commit(rs, r, 10);
     assert_int_equal(role(rs, 2, 2), ERR_NONE);
     gate_set(true);
-    assert_int_equal(pthread_create(&thread, NULL, cut_after_one_record, r), 0);
+    assert_int_equal(pthread_create(&thread, nullptr, cut_after_one_record, r), 0);
     gate_await(&gate.waiting, 1);
     enum error_code err = replicas_move(rs, topic_t, 0, 1);
     struct replica_view view = replica_view(r);
     struct fetched answer = {.records = SLICE("a batch")};
     bool may_be_cut = replica_may_be_cut(r, &answer, (struct log_purges){0});
     gate_set(false);
-    pthread_join(thread, NULL);
+    pthread_join(thread, nullptr);
     assert_int_equal(err, ERR_NONE);
     assert_true(view.moves && view.copy.dir == 1 && view.copy.lag == 2);
     assert_true(may_be_cut);
@@ -336,7 +336,7 @@ static void follow_with(struct replica *r, int64_t offset, int32_t epoch)
     batch_set_offset_and_epoch(bytes.data, offset, epoch);
     struct fetched answer = {
         .leader_epoch = 2, .diverging_epoch = -1, .records = buffer_slice(&bytes)};
-    assert_int_equal(replica_fetched(NULL, r, &answer, &flush_pending), ERR_NONE);
+    assert_int_equal(replica_fetched(nullptr, r, &answer, &flush_pending), ERR_NONE);
     buffer_deinit(&bytes);
 }
 
@@ -456,5 +456,5 @@ KIT_TEST(a_log_whose_writes_were_lost_meanwhile_does_not_return)
 int main(void)
 {
     setenv("MILLRACE_TEST_WAITS", "1", 1);
-    return unit_run(NULL, NULL);
+    return unit_run(nullptr, nullptr);
 }

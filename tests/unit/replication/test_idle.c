@@ -49,7 +49,7 @@ static struct watch *watch_at(struct scene *s, int32_t replica, int64_t offset, 
                                                 .last_fetched_epoch = -1},
                                       .high_watermark = watermark};
     struct watch *watch = replica_watch(s->r, s->watcher, &reader);
-    if (watch != NULL)
+    if (watch != nullptr)
         watch_set_owner(watch, watch);
     return watch;
 }
@@ -151,7 +151,7 @@ static void check_lag_counts_from_last_request(bool forgotten)
     produce(s.rs, s.r);
     assert_false(shrinks_at(s.r, heard_ms + LAG_MS));
     assert_true(shrinks_at(s.r, heard_ms + LAG_MS + 1));
-    watch_end(forgotten ? NULL : watch);
+    watch_end(forgotten ? nullptr : watch);
     scene_end(&s);
 }
 

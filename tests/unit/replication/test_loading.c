@@ -9,9 +9,9 @@ static void flip(int64_t position)
 {
     struct fs_file file;
     uint8_t bad = 0x77;
-    assert_int_equal(fs_real.open(NULL, in_folder(FIRST_SEGMENT), FS_WRITE, &file), 0);
+    assert_int_equal(fs_real.open(nullptr, in_folder(FIRST_SEGMENT), FS_WRITE, &file), 0);
     assert_int_equal(fs_write_at(&fs_real, file, &bad, 1, position), 0);
-    fs_real.close(NULL, file);
+    fs_real.close(nullptr, file);
 }
 
 static int64_t size_of(const char *name)
@@ -23,7 +23,7 @@ static int64_t size_of(const char *name)
 
 static void clear_folder(void)
 {
-    (void)fs_real.list(NULL, test_folder, remove_below, test_folder);
+    (void)fs_real.list(nullptr, test_folder, remove_below, test_folder);
 }
 
 /* Writes three batches, then damages a byte in the length of the first one. */
@@ -38,7 +38,7 @@ static bool is_offline(struct replicas *rs)
     struct replica *r = replicas_find(rs, topic_t, 0);
     assert_non_null(r);
     mutex_lock(&r->lock);
-    bool offline = r->partition == NULL;
+    bool offline = r->partition == nullptr;
     mutex_unlock(&r->lock);
     replica_unref(r);
     return offline;
@@ -124,7 +124,7 @@ static const char *out_of_reach; /* opening a path that contains this fails with
 
 static int open_or_not(void *arg, const char *path, enum fs_open_mode mode, struct fs_file *file)
 {
-    if (out_of_reach != NULL && strstr(path, out_of_reach) != NULL)
+    if (out_of_reach != nullptr && strstr(path, out_of_reach) != nullptr)
         return -EMFILE;
     return gate_open(arg, path, mode, file);
 }
@@ -140,7 +140,7 @@ REPLICAS_TEST(a_log_that_could_not_be_opened_at_the_start_is_checked_as_well)
         gate.fs.open = open_or_not;
         out_of_reach = paths[i];
         struct replicas *rs = replicas_start();
-        out_of_reach = NULL;
+        out_of_reach = nullptr;
         assert_true(is_offline(rs));
         assert_int_not_equal(apply(rs, led_by(ME, 2, 2, 1)), ERR_NONE);
         assert_true(is_offline(rs));
@@ -155,7 +155,7 @@ static int metadata_opened;
 static int open_metadata_once(void *arg, const char *path, enum fs_open_mode mode,
                               struct fs_file *file)
 {
-    if (strstr(path, "t-0/partition.metadata") != NULL && ++metadata_opened > 1)
+    if (strstr(path, "t-0/partition.metadata") != nullptr && ++metadata_opened > 1)
         return -EIO;
     return gate_open(arg, path, mode, file);
 }
@@ -220,7 +220,7 @@ REPLICAS_TEST(a_lost_replica_of_a_topic_that_is_gone_is_forgotten)
         whole_log(3);
         losses[i]();
         struct replicas *rs = replicas_start();
-        strays_sort_out(rs, keep_none, NULL);
+        strays_sort_out(rs, keep_none, nullptr);
         assert_null(replicas_find(rs, topic_t, 0));
         struct partition_config config = {.log = log_config_default(), .min_insync_replicas = 1};
         struct partition_state mine = led_by(ME, 1, 1, 1);
@@ -335,7 +335,7 @@ REPLICAS_TEST(a_log_may_begin_anywhere_while_nothing_is_on_disk)
 /* Retention removes the oldest segments first, and their files a little later. */
 REPLICAS_TEST(retention_explains_a_lost_segment_only_if_it_came_so_far)
 {
-    assert_int_equal(fs_real.make_dir(NULL, in_folder("t-0")), 0);
+    assert_int_equal(fs_real.make_dir(nullptr, in_folder("t-0")), 0);
     write_file("t-0/00000000000000000042.log.deleted", "x");
     write_file("t-0/00000000000000000070.log", "x");
     assert_int_equal(log_start_is_whole(&fs_real, in_folder("t-0"), 56), 0);

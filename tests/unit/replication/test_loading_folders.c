@@ -43,7 +43,7 @@ REPLICAS_TEST(a_topic_that_was_made_anew_keeps_its_folder)
 
 static int refuse_marker(const char *path)
 {
-    return strstr(path, ".kafka_cleanshutdown") != NULL ? -EIO : 0;
+    return strstr(path, ".kafka_cleanshutdown") != nullptr ? -EIO : 0;
 }
 
 static int remove_but_marker(void *arg, const char *path)
@@ -78,10 +78,10 @@ REPLICAS_TEST(a_log_folder_whose_clean_marker_stays_is_not_used)
 
 REPLICAS_TEST(what_was_being_deleted_goes_and_strangers_stay)
 {
-    assert_int_equal(fs_real.make_dir(NULL, in_folder("t-0.AAAA-delete")), 0);
+    assert_int_equal(fs_real.make_dir(nullptr, in_folder("t-0.AAAA-delete")), 0);
     write_file("t-0.AAAA-delete/00000000000000000000.log", "x");
-    assert_int_equal(fs_real.make_dir(NULL, in_folder("lost+found")), 0);
-    assert_int_equal(fs_real.make_dir(NULL, in_folder("no-partition-7")), 0);
+    assert_int_equal(fs_real.make_dir(nullptr, in_folder("lost+found")), 0);
+    assert_int_equal(fs_real.make_dir(nullptr, in_folder("no-partition-7")), 0);
     write_file("no-partition-7/file", "x");
     struct replicas *rs = replicas_start();
     replicas_close(rs);
@@ -93,7 +93,7 @@ REPLICAS_TEST(half_made_folders_without_batches_go)
 {
     static const char *const names[] = {"a-0", "b-0", "c-0", "d-0"};
     for (size_t i = 0; i < ARRAY_COUNT(names); i++)
-        assert_int_equal(fs_real.make_dir(NULL, in_folder(names[i])), 0);
+        assert_int_equal(fs_real.make_dir(nullptr, in_folder(names[i])), 0);
     write_file("b-0/partition.metadata", "");
     write_file("b-0/00000000000000000000.log", "");
     write_file("c-0/partition.metadata", "version: 0\ntopic_id: ");
@@ -116,7 +116,7 @@ REPLICAS_TEST(a_new_topic_takes_the_folder_of_its_predecessor)
     replica_unref(r);
     replicas_close(rs);
     rs = replicas_start();
-    strays_sort_out(rs, keep_none, NULL);
+    strays_sort_out(rs, keep_none, nullptr);
     struct partition_config config = {
         .log = log_config_default(), .min_insync_replicas = 2, .replica_lag_time_max_ms = 600000};
     struct partition_state state_of_new = led_by(ME, 1, 1, 2);
@@ -140,7 +140,7 @@ REPLICAS_TEST(a_node_that_was_away_for_many_deletions_is_back_soon)
     replicas_close(rs);
     rs = replicas_start();
     int64_t began_ms = clock_monotonic_ms();
-    strays_sort_out(rs, keep_none, NULL);
+    strays_sort_out(rs, keep_none, nullptr);
     assert_true(clock_monotonic_ms() - began_ms < 5000); /* no timeout of 5 s per replica */
     assert_null(replicas_find(rs, topic_t, 2));
     replicas_close(rs);

@@ -7,7 +7,7 @@
 static void count_one(void *arg, struct replica *r)
 {
     mutex_lock(&r->lock);
-    if (r->partition != NULL)
+    if (r->partition != nullptr)
         *(int *)arg += (int)log_end_offset(partition_log(r->partition));
     mutex_unlock(&r->lock);
 }
@@ -31,7 +31,7 @@ static void make_partitions(int count)
 /* Blocks the opening of a log until three logs are being opened. */
 static int open_together(void *arg, const char *path, enum fs_open_mode mode, struct fs_file *file)
 {
-    if (strstr(path, ".log") != NULL) {
+    if (strstr(path, ".log") != nullptr) {
         gate_note(&gate.flushed_calls);
         gate_await(&gate.flushed_calls, 3);
     }
@@ -89,7 +89,7 @@ static struct {
 
 static int slow_open(void *arg, const char *path, enum fs_open_mode mode, struct fs_file *file)
 {
-    if (strstr(path, "/t-2/partition.metadata") != NULL) {
+    if (strstr(path, "/t-2/partition.metadata") != nullptr) {
         sem_post(&slow.reached);
         sem_wait(&slow.go_on);
         sem_post(&slow.go_on); /* later opens do not block */
@@ -102,7 +102,7 @@ static void *slow_run(void *arg)
     (void)arg;
     thread_set_role(&BACKGROUND);
     slow.all = replicas_load(slow.rs);
-    return NULL;
+    return nullptr;
 }
 
 /* Begins a start and returns when it has loaded two of the four partitions. */
@@ -121,7 +121,7 @@ static void slow_again(void)
     sem_init(&slow.go_on, 0, 0);
     gate.fs.open = slow_open;
     assert_int_equal(replicas_open(&options, &gate.fs, &slow.rs), ERR_NONE);
-    assert_int_equal(pthread_create(&slow.thread, NULL, slow_run, NULL), 0);
+    assert_int_equal(pthread_create(&slow.thread, nullptr, slow_run, nullptr), 0);
     sem_wait(&slow.reached);
 }
 
@@ -135,7 +135,7 @@ static void slow_start(void)
 static void slow_end(void)
 {
     sem_post(&slow.go_on);
-    pthread_join(slow.thread, NULL);
+    pthread_join(slow.thread, nullptr);
 }
 
 /* Redirects the log lines to a file. */
@@ -209,13 +209,13 @@ REPLICAS_TEST(a_long_start_tells_how_far_it_is)
     assert_int_equal(loading_seconds_left(10000, 3, 4), 3);
     assert_int_equal(loading_seconds_left(10000, 4, 4), 0);
     assert_int_equal(loading_seconds_left(86400000, 19999, 20000), 4);
-    char *text = NULL;
+    char *text = nullptr;
     lines_catch();
     slow_start();
     do {
         free(text);
         assert_int_equal(fs_read_text(&fs_real, slow.log, &text, 1 << 20), 0);
-    } while (strstr(text, "loading logs done=2 ") == NULL); /* a line with done=1 may be first */
+    } while (strstr(text, "loading logs done=2 ") == nullptr); /* a line with done=1 may be first */
     slow_end();
     lines_release();
     assert_non_null(strstr(text, " INFO loading: loading logs done=2 of=4 seconds_left="));

@@ -136,7 +136,7 @@ static int count_name(void *arg, const char *name)
 static int folders_count(int dir)
 {
     int count = 0;
-    assert_int_equal(fs_real.list(NULL, folders[dir], count_name, &count), 0);
+    assert_int_equal(fs_real.list(nullptr, folders[dir], count_name, &count), 0);
     return count;
 }
 
@@ -205,7 +205,7 @@ REPLICAS_TEST(the_copy_is_cut_where_the_log_was)
     log = partition_log(r->partition);
     assert_int_equal(log_epoch_at(log, 6), 1);
     assert_int_equal(log_epoch_at(log, 7), 5);
-    assert_int_equal(log_latest_epoch(log, NULL), 9);
+    assert_int_equal(log_latest_epoch(log, nullptr), 9);
     mutex_unlock(&r->lock);
     replica_unref(r);
     replicas_close(rs);
@@ -298,8 +298,8 @@ static int write_unless_copy(void *arg, struct fs_file file, const struct iovec 
 {
     char link[64], path[FS_PATH_MAX] = "";
     snprintf(link, sizeof(link), "/proc/self/fd/%d", file.fd);
-    bool is_copy = readlink(link, path, sizeof(path) - 1) > 0 && strstr(path, "-future/") != NULL &&
-                   strstr(path, ".log") != NULL;
+    bool is_copy = readlink(link, path, sizeof(path) - 1) > 0 &&
+                   strstr(path, "-future/") != nullptr && strstr(path, ".log") != nullptr;
     copy_refused |= is_copy;
     return is_copy ? -ENOSPC : fs_real.write(arg, file, parts, count, position);
 }

@@ -49,10 +49,10 @@ static bool node_start(struct node *n)
                                        .callbacks = {.replica_failed = on_failed}};
     for (int i = 0; i < 2; i++) {
         snprintf(folders[i], sizeof(folders[i]), "%s/%c", test_folder, 'a' + i);
-        assert_int_equal(fs_real.make_dir(NULL, folders[i]), 0);
+        assert_int_equal(fs_real.make_dir(nullptr, folders[i]), 0);
     }
     if (replicas_open(&options, &gate.fs, &n->rs) != ERR_NONE) {
-        n->rs = NULL;
+        n->rs = nullptr;
         return false;
     }
     assert_true(replicas_load(n->rs));
@@ -153,7 +153,7 @@ static void die(struct node *n)
     fail_once.error = -EIO;
     fail_once.lasting = true;
     atomic_store(&fail_once.failed, true);
-    if (n->rs != NULL)
+    if (n->rs != nullptr)
         node_stop(n);
     fail_once.lasting = false;
     (void)fail_once_end();
@@ -164,8 +164,8 @@ static int64_t records_there(struct node *n)
 {
     int64_t end = -1;
     mutex_lock(&n->r->lock);
-    struct log *log = n->r->partition != NULL ? partition_log(n->r->partition) : NULL;
-    if (log != NULL) {
+    struct log *log = n->r->partition != nullptr ? partition_log(n->r->partition) : nullptr;
+    if (log != nullptr) {
         end = log_end_offset(log);
         read_all(log, log_start_offset(log), 700);
     }

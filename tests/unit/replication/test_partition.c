@@ -208,7 +208,7 @@ LOG_TEST(a_near_member_of_the_isr_that_has_the_offset_is_preferred)
     assert_int_equal(partition_preferred_replica(p, 2, near, 3), 1); /* 2 lacks that offset */
     assert_int_equal(partition_preferred_replica(p, 0, far, 2), 1);
     assert_int_equal(partition_preferred_replica(p, 0, leader_too, 2), 1);
-    assert_int_equal(partition_preferred_replica(p, 0, NULL, 0), 1);
+    assert_int_equal(partition_preferred_replica(p, 0, nullptr, 0), 1);
     partition_free(p);
 }
 

@@ -43,7 +43,7 @@ static int remove_stray(void *arg, const char *name)
 {
     char path[FS_PATH_MAX];
     snprintf(path, sizeof(path), "%s/%s", test_folder, name);
-    if (strstr(name, "-stray") == NULL)
+    if (strstr(name, "-stray") == nullptr)
         return 0;
     ++*(int *)arg;
     return partition_folder_remove(&fs_real, path);
@@ -90,7 +90,7 @@ static int64_t pair_converges(struct pair pair, int32_t bytes_max)
     buffer_deinit(&ours);
     buffer_deinit(&theirs);
     assert_int_equal(log_delete(partition_take_log(pair.follower)), 0);
-    assert_int_equal(fs_real.list(NULL, test_folder, remove_stray, &count), 0);
+    assert_int_equal(fs_real.list(nullptr, test_folder, remove_stray, &count), 0);
     assert_int_equal(log_delete(partition_take_log(pair.leader)), 0);
     assert_int_equal(count > 0, lowest < MIN(end, offset));
     partition_free(pair.follower);
@@ -161,7 +161,7 @@ static enum error_code follower_follows(struct pair pair, int isr_count)
 static void pair_close(struct pair pair)
 {
     assert_int_equal(log_delete(partition_take_log(pair.follower)), 0);
-    assert_int_equal(fs_real.list(NULL, test_folder, remove_stray, &(int){0}), 0);
+    assert_int_equal(fs_real.list(nullptr, test_folder, remove_stray, &(int){0}), 0);
     assert_int_equal(log_delete(partition_take_log(pair.leader)), 0);
     partition_free(pair.follower);
     partition_free(pair.leader);
@@ -408,7 +408,7 @@ LOG_TEST(a_stale_follower_empties_its_log_before_it_tells_a_position)
     assert_int_equal(purges_store(pair.leader, 20), ERR_NONE); /* it copies the source anew */
     assert_int_equal(partition_apply(pair.follower, &s, 1, &fx), ERR_NONE);
     assert_true(partition_fetch_position(pair.follower, &offset, &epoch, &answer.leader_epoch));
-    batches_of(pair.leader, offset, epoch, 1, &read, NULL);
+    batches_of(pair.leader, offset, epoch, 1, &read, nullptr);
     answer.diverging_epoch = read.diverging_epoch;
     assert_int_equal(purges_follow(pair.follower, &answer, read.log.purges, &fx), ERR_NONE);
     assert_int_equal(log_end_offset(pair.follower->log), 0);
@@ -539,7 +539,7 @@ static int find_first_segment(void *size, const char *name)
     char path[FS_PATH_MAX];
     struct stat st;
     snprintf(path, sizeof(path), "%s/%s/00000000000000000000.log", test_folder, name);
-    if (strstr(name, "-stray") != NULL && stat(path, &st) == 0)
+    if (strstr(name, "-stray") != nullptr && stat(path, &st) == 0)
         *(int64_t *)size = st.st_size;
     return 0;
 }
@@ -556,7 +556,7 @@ LOG_TEST(after_a_lost_range_a_follower_sets_aside_what_it_cannot_compare)
         pair.follower->state.eligible = i == ELIGIBLE;
         assert_int_equal(sent_to_tail(pair, k % 2 ? 8 : -1, ERR_NONE), i == BEHIND ? 0 : 8);
         assert_int_equal(log_end_offset(pair.follower->log), i == BEHIND ? 0 : 10);
-        assert_int_equal(fs_real.list(NULL, test_folder, find_first_segment, &aside), 0);
+        assert_int_equal(fs_real.list(nullptr, test_folder, find_first_segment, &aside), 0);
         assert_int_equal(aside, i == BEHIND ? size : 0);
         pair_close(pair);
     }

@@ -80,7 +80,7 @@ LOG_TEST(who_leaves_the_leaders_history_below_what_is_compacted_starts_over)
 static int add_bytes(void *arg, const char *path)
 {
     struct stat st;
-    if (strstr(path, ".log") != NULL && stat(path, &st) == 0)
+    if (strstr(path, ".log") != nullptr && stat(path, &st) == 0)
         *(int64_t *)arg += st.st_size;
     return 0;
 }
@@ -94,7 +94,7 @@ static int64_t aside_bytes(const char *ending)
     int64_t bytes = 0;
     partition_folder_name(test_folder, UUID_ZERO, ending, pattern);
     strcat(pattern, "/*");
-    if (glob(pattern, 0, NULL, &found) == 0)
+    if (glob(pattern, 0, nullptr, &found) == 0)
         for (size_t i = 0; i < found.gl_pathc; i++)
             add_bytes(&bytes, found.gl_pathv[i]);
     globfree(&found);
@@ -246,7 +246,7 @@ LOG_TEST(a_streamed_answer_counts_only_where_the_log_ends)
 int main(void)
 {
     log_set_level(LOG_LEVEL_OFF);
-    return unit_run(NULL, NULL);
+    return unit_run(nullptr, nullptr);
 }
 
 /* A leader with batches of one record at 0 and 1, and of five at 2. The second batch says on the

@@ -86,7 +86,7 @@ LOG_TEST(a_follower_whose_only_epoch_is_unknown_stays_at_the_stores_end)
     assert_int_equal(partition_apply(p, &s, 1, &fx), ERR_NONE);
     assert_int_equal(partition_fetched(p, &answer, 1, &fx), ERR_NONE);
     assert_int_equal(log_end_offset(partition_log(p)), END);
-    assert_int_equal(log_latest_epoch(partition_log(p), NULL), -1);
+    assert_int_equal(log_latest_epoch(partition_log(p), nullptr), -1);
     partition_free(p);
 }
 

@@ -32,7 +32,7 @@ REPLICAS_TEST(a_consumer_is_sent_to_a_replica_near_it_and_gets_no_records_here)
     assert_int_equal(read_near(r, (int32_t[]){2, ME}, 2, &size, &better), ERR_NONE);
     assert_int_equal(better, -1);
     assert_true(size > 0);
-    assert_int_equal(read_near(r, NULL, 0, &size, &better), ERR_NONE);
+    assert_int_equal(read_near(r, nullptr, 0, &size, &better), ERR_NONE);
     assert_int_equal(better, -1);
     assert_true(size > 0);
     replica_unref(r);
@@ -68,7 +68,7 @@ REPLICAS_TEST(nothing_is_read_from_an_offline_replica)
     int64_t size;
     int32_t better;
     assert_false(replica_view(r).online);
-    assert_int_equal(read_near(r, NULL, 0, &size, &better), ERR_KAFKA_STORAGE_ERROR);
+    assert_int_equal(read_near(r, nullptr, 0, &size, &better), ERR_KAFKA_STORAGE_ERROR);
     assert_int_equal(replica_list_offset(r, -1, -1, READ_TO_HIGH_WATERMARK, &offset),
                      ERR_KAFKA_STORAGE_ERROR);
     assert_int_equal(offset.offset, -1);

@@ -95,7 +95,7 @@ static void *follow_outside_the_isr(void *rs)
     struct partition_state state = led_by(2, 2, 2, 1);
     state.isr[0] = 2;
     (void)!apply(rs, state);
-    return NULL;
+    return nullptr;
 }
 
 REPLICAS_TEST(a_replica_that_is_removed_while_it_gets_a_new_log_stays_removed)
@@ -112,13 +112,13 @@ REPLICAS_TEST(a_replica_that_is_removed_while_it_gets_a_new_log_stays_removed)
     mutex_unlock(&r->lock);
     assert_int_equal(state_of(r), REPLICA_DAMAGED);
     gate_set(true);
-    assert_int_equal(pthread_create(&thread, NULL, follow_outside_the_isr, rs), 0);
+    assert_int_equal(pthread_create(&thread, nullptr, follow_outside_the_isr, rs), 0);
     gate_await(&gate.waiting, 1);
     mutex_lock(&r->lock);
     replica_leave_log(ENTRY(r));
     mutex_unlock(&r->lock);
     gate_set(false);
-    pthread_join(thread, NULL);
+    pthread_join(thread, nullptr);
     AWAIT(state_of(r) == REPLICA_RETIRED);
     assert_int_equal(end_of(r), -1);
     replica_unref(r);

@@ -475,7 +475,7 @@ static int count_folder(void *arg, const char *name)
 static int folders_count(void)
 {
     int count = 0;
-    assert_int_equal(fs_real.list(NULL, test_folder, count_folder, &count), 0);
+    assert_int_equal(fs_real.list(nullptr, test_folder, count_folder, &count), 0);
     return count;
 }
 
@@ -571,9 +571,9 @@ REPLICAS_TEST(strays_are_set_aside_even_when_they_cannot_be_opened)
     char path[600];
     struct fs_file file;
     snprintf(path, sizeof(path), "%s/t-0/00000000000000000000.log", test_folder);
-    assert_int_equal(fs_real.open(NULL, path, FS_WRITE, &file), 0);
-    assert_int_equal(fs_real.truncate(NULL, file, 3), 0);
-    fs_real.close(NULL, file);
+    assert_int_equal(fs_real.open(nullptr, path, FS_WRITE, &file), 0);
+    assert_int_equal(fs_real.truncate(nullptr, file, 3), 0);
+    fs_real.close(nullptr, file);
     snprintf(path, sizeof(path), "%s/.kafka_cleanshutdown", test_folder);
     assert_int_equal(unlink(path), 0);
 
@@ -582,7 +582,7 @@ REPLICAS_TEST(strays_are_set_aside_even_when_they_cannot_be_opened)
     assert_non_null(r);
     assert_int_equal(end_of(r), -1); /* offline: it lost what was on disk */
     replica_unref(r);
-    strays_sort_out(rs, keep_none, NULL);
+    strays_sort_out(rs, keep_none, nullptr);
     assert_null(replicas_find(rs, topic_t, 0));
     replicas_close(rs);
     assert_false(folder_exists("t-0"));
@@ -601,7 +601,7 @@ REPLICAS_TEST(strays_are_kept_each_under_a_name_of_its_own)
         replica_unref(r);
         replicas_close(rs);
         rs = replicas_start();
-        strays_sort_out(rs, keep_none, NULL);
+        strays_sort_out(rs, keep_none, nullptr);
         assert_null(replicas_find(rs, topic_t, 0));
         replicas_close(rs);
         assert_false(folder_exists("t-0"));
@@ -634,7 +634,7 @@ static void *stress_produce(void *arg)
         else
             CHECK(unpark(&w) == ERR_NONE);
     }
-    return NULL;
+    return nullptr;
 }
 
 static void *stress_follow(void *arg)
@@ -647,10 +647,10 @@ static void *stress_follow(void *arg)
         if (!park(&w, s->r, WAIT_APPENDED_DATA, end))
             continue;
         struct timespec pause = {.tv_nsec = 2000000};
-        nanosleep(&pause, NULL);
+        nanosleep(&pause, nullptr);
         waiter_remove(&w.w);
     }
-    return NULL;
+    return nullptr;
 }
 
 REPLICAS_TEST(no_waiter_is_forgotten_under_load)
@@ -658,13 +658,13 @@ REPLICAS_TEST(no_waiter_is_forgotten_under_load)
     struct stress s = {.rs = replicas_start()};
     pthread_t producers[STRESS_THREADS], follower;
     s.r = lead(s.rs, 2);
-    assert_int_equal(pthread_create(&follower, NULL, stress_follow, &s), 0);
+    assert_int_equal(pthread_create(&follower, nullptr, stress_follow, &s), 0);
     for (int i = 0; i < STRESS_THREADS; i++)
-        assert_int_equal(pthread_create(&producers[i], NULL, stress_produce, &s), 0);
+        assert_int_equal(pthread_create(&producers[i], nullptr, stress_produce, &s), 0);
     for (int i = 0; i < STRESS_THREADS; i++)
-        pthread_join(producers[i], NULL);
+        pthread_join(producers[i], nullptr);
     atomic_store(&s.done, true);
-    pthread_join(follower, NULL);
+    pthread_join(follower, nullptr);
     assert_int_equal(end_of(s.r), STRESS_THREADS * STRESS_RECORDS);
     replica_unref(s.r);
     replicas_close(s.rs);

@@ -89,7 +89,7 @@ static int scrub(struct segment *seg, struct scrub_reading *reading)
     int rc;
     reading->position = 0;
     reading->expected_offset = seg->base_offset;
-    scrub_begin(reading, NULL, seg);
+    scrub_begin(reading, nullptr, seg);
     assert_int_equal(segment_acquire(seg), 0);
     do
         rc = scrub_step(seg, reading, seg->size);
@@ -102,7 +102,7 @@ static void flip(struct segment *seg, int64_t position)
 {
     uint8_t byte;
     assert_int_equal(segment_acquire(seg), 0);
-    assert_int_equal(fs_real.read(NULL, seg->log.file, &byte, 1, position), 1);
+    assert_int_equal(fs_real.read(nullptr, seg->log.file, &byte, 1, position), 1);
     byte ^= 0x10;
     assert_int_equal(fs_write_at(&fs_real, seg->log.file, &byte, 1, position), 0);
     segment_release(seg);
@@ -168,8 +168,8 @@ static void read_from(struct segment *seg, int64_t position, int64_t end, struct
 {
     size_t size = (size_t)(end - position);
     buffer_clear(out);
-    assert_int_equal(fs_real.read(NULL, seg->log.file, buffer_reserve(out, size), size, position),
-                     size);
+    assert_int_equal(
+        fs_real.read(nullptr, seg->log.file, buffer_reserve(out, size), size, position), size);
     out->size = size;
 }
 

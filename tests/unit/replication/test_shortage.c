@@ -17,7 +17,7 @@ static atomic_bool only_segments; /* other files can still be opened */
 static int short_open(void *arg, const char *path, enum fs_open_mode mode, struct fs_file *file)
 {
     *file = FS_FILE_NONE;
-    if (!atomic_load(&none_left) || (only_segments && strstr(path, "00.log") == NULL))
+    if (!atomic_load(&none_left) || (only_segments && strstr(path, "00.log") == nullptr))
         return gate_open(arg, path, mode, file);
     atomic_fetch_add(&refused, 1);
     return -EMFILE;

@@ -113,7 +113,7 @@ static atomic_int refusals; /* how many more renames of folders fail */
 
 static int refusing_rename(void *arg, const char *from, const char *to)
 {
-    if (strstr(to, "-delete") != NULL && atomic_fetch_sub(&refusals, 1) > 0)
+    if (strstr(to, "-delete") != nullptr && atomic_fetch_sub(&refusals, 1) > 0)
         return -ENOSPC;
     return fs_real.rename(arg, from, to);
 }
@@ -121,9 +121,9 @@ static int refusing_rename(void *arg, const char *from, const char *to)
 static bool is_gone(struct replicas *rs)
 {
     struct replica *r = replicas_find(rs, topic_t, 0);
-    if (r != NULL)
+    if (r != nullptr)
         replica_unref(r);
-    return r == NULL;
+    return r == nullptr;
 }
 
 REPLICAS_TEST(a_folder_that_cannot_be_renamed_is_tried_again)
@@ -149,9 +149,9 @@ REPLICAS_TEST(a_folder_that_cannot_be_renamed_is_tried_again)
 
 static bool has_recovery_point(const char *line)
 {
-    char path[FS_PATH_MAX], *text = NULL;
+    char path[FS_PATH_MAX], *text = nullptr;
     snprintf(path, sizeof(path), "%s/recovery-point-offset-checkpoint", test_folder);
-    bool has = fs_read_text(&fs_real, path, &text, 1000) == 0 && strstr(text, line) != NULL;
+    bool has = fs_read_text(&fs_real, path, &text, 1000) == 0 && strstr(text, line) != nullptr;
     free(text);
     return has;
 }

@@ -29,14 +29,14 @@ int thrd_create(thrd_t *id, thrd_start_t run, void *arg)
 {
     struct c11_start *start = malloc(sizeof(*start));
     *start = (struct c11_start){run, arg};
-    return result_of(pthread_create(id, NULL, c11_run, start));
+    return result_of(pthread_create(id, nullptr, c11_run, start));
 }
 
 int thrd_join(thrd_t id, int *result)
 {
-    void *returned = NULL;
+    void *returned = nullptr;
     int error = pthread_join(id, &returned);
-    if (result != NULL)
+    if (result != nullptr)
         *result = (int)(intptr_t)returned;
     return result_of(error);
 }

@@ -34,7 +34,7 @@ void trace_add(int64_t value)
 
 ssize_t getrandom(void *out, size_t size, unsigned flags)
 {
-    if (own_thread == NULL)
+    if (own_thread == nullptr)
         return REAL(getrandom)(out, size, flags);
     for (size_t at = 0; at < size; at += sizeof(uint64_t)) {
         uint64_t bytes = draw();
@@ -51,7 +51,7 @@ int getentropy(void *out, size_t size)
 /* librdkafka draws its pauses so, and would seed them with the address of a thread. */
 int rand_r(unsigned *state)
 {
-    return own_thread == NULL ? REAL(rand_r)(state) : (int)chance_below(RAND_MAX);
+    return own_thread == nullptr ? REAL(rand_r)(state) : (int)chance_below(RAND_MAX);
 }
 
 int RAND_bytes(unsigned char *out, int size)

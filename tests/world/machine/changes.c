@@ -40,8 +40,8 @@ void changes_note(struct disk *disk, struct change change, const char *path, con
     if (!is_noted(disk))
         return;
     char *text = (char *)room_for(disk, 2 * PATH_MAX);
-    if (path != NULL)
-        change.followed_by = sprintf(text, "%s%c%s", path, 0, to_path != NULL ? to_path : "");
+    if (path != nullptr)
+        change.followed_by = sprintf(text, "%s%c%s", path, 0, to_path != nullptr ? to_path : "");
     append(disk, change);
 }
 

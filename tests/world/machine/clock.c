@@ -29,7 +29,7 @@ int64_t clock_ns(const struct timespec *t)
 
 int64_t clock_after(const struct timespec *duration)
 {
-    return duration != NULL ? shared->model.now_ns + clock_ns(duration) : NEVER;
+    return duration != nullptr ? shared->model.now_ns + clock_ns(duration) : NEVER;
 }
 
 int64_t clock_after_ms(int timeout_ms)
@@ -40,7 +40,7 @@ int64_t clock_after_ms(int timeout_ms)
 int64_t clock_deadline(const struct timespec *moment)
 {
     const struct host *host = &shared->model.hosts[own_host];
-    if (moment == NULL || moment->tv_sec >= NEVER / SECOND_NS)
+    if (moment == nullptr || moment->tv_sec >= NEVER / SECOND_NS)
         return NEVER;
     int64_t ns = clock_ns(moment);
     return ns - (ns >= WALL_NS_MIN ? host->wall_ahead_ns : host->monotonic_ahead_ns);
@@ -48,7 +48,7 @@ int64_t clock_deadline(const struct timespec *moment)
 
 int clock_gettime(clockid_t id, struct timespec *out)
 {
-    if (own_thread == NULL)
+    if (own_thread == nullptr)
         return REAL(clock_gettime)(id, out);
     struct model *m = &shared->model;
     if (own_process != 0 || clock_ticks_in_driver)
@@ -73,14 +73,14 @@ time_t time(time_t *out)
 {
     struct timespec now;
     clock_gettime(CLOCK_REALTIME, &now);
-    return out != NULL ? (*out = now.tv_sec) : now.tv_sec;
+    return out != nullptr ? (*out = now.tv_sec) : now.tv_sec;
 }
 
 int clock_nanosleep(clockid_t id, int flags, const struct timespec *t, struct timespec *left)
 {
-    if (own_thread == NULL)
+    if (own_thread == nullptr)
         return REAL(clock_nanosleep)(id, flags, t, left);
-    turn_wait(NULL, flags & TIMER_ABSTIME ? clock_deadline(t) : clock_after(t));
+    turn_wait(nullptr, flags & TIMER_ABSTIME ? clock_deadline(t) : clock_after(t));
     return 0;
 }
 
@@ -92,5 +92,5 @@ int nanosleep(const struct timespec *duration, struct timespec *left)
 int usleep(useconds_t us)
 {
     struct timespec duration = clock_timespec(us * INT64_C(1000));
-    return nanosleep(&duration, NULL);
+    return nanosleep(&duration, nullptr);
 }

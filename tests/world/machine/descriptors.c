@@ -22,21 +22,21 @@ static struct descriptor descriptors[DESCRIPTORS_MAX];
 struct descriptor *descriptor_of(int fd)
 {
     static struct descriptor none;
-    if (own_thread != NULL && fd >= DESCRIPTORS_MAX)
+    if (own_thread != nullptr && fd >= DESCRIPTORS_MAX)
         give_up("a process has too many descriptors");
-    return own_thread != NULL && fd >= 0 ? &descriptors[fd] : &none;
+    return own_thread != nullptr && fd >= 0 ? &descriptors[fd] : &none;
 }
 
 ssize_t writev(int fd, const struct iovec *parts, int count)
 {
     const struct descriptor *d = descriptor_of(fd);
-    if (d->socket.connection != NULL)
+    if (d->socket.connection != nullptr)
         return socket_send(fd, parts, count, 0);
-    if (d->file != NULL)
+    if (d->file != nullptr)
         return file_write(fd, parts, count, AT_OWN_POSITION);
     if (fd > STDERR_FILENO)
         waits_announce(fd);
-    else if (own_thread != NULL && own_process != 0)
+    else if (own_thread != nullptr && own_process != 0)
         turn_wake_all(0, OUTPUT_OF(own_host));
     return count == 1 ? REAL(write)(fd, parts->iov_base, parts->iov_len)
                       : REAL(writev)(fd, parts, count);
@@ -56,7 +56,7 @@ ssize_t write(int fd, const void *bytes, size_t size)
 int eventfd(unsigned value, int flags)
 {
     int fd = REAL(eventfd)(value, flags);
-    if (own_thread != NULL && fd >= 0)
+    if (own_thread != nullptr && fd >= 0)
         *descriptor_of(fd) = (struct descriptor){.is_eventfd = true};
     return fd;
 }
@@ -68,13 +68,13 @@ int eventfd_write(int fd, eventfd_t value)
 
 ssize_t readv(int fd, const struct iovec *parts, int count)
 {
-    return descriptor_of(fd)->socket.connection != NULL ? socket_receive(fd, parts, count, 0)
-                                                        : REAL(readv)(fd, parts, count);
+    return descriptor_of(fd)->socket.connection != nullptr ? socket_receive(fd, parts, count, 0)
+                                                           : REAL(readv)(fd, parts, count);
 }
 
 ssize_t read(int fd, void *out, size_t size)
 {
-    return descriptor_of(fd)->socket.connection != NULL
+    return descriptor_of(fd)->socket.connection != nullptr
                ? socket_receive(fd, &(struct iovec){out, size}, 1, 0)
                : REAL(read)(fd, out, size);
 }
@@ -92,7 +92,8 @@ int fcntl64(int fd, int command, ...)
     int result = REAL(fcntl64)(fd, command, va_arg(list, long));
     va_end(list);
     struct socket s = descriptor_of(fd)->socket;
-    if ((command == F_DUPFD || command == F_DUPFD_CLOEXEC) && result >= 0 && s.connection != NULL) {
+    if ((command == F_DUPFD || command == F_DUPFD_CLOEXEC) && result >= 0 &&
+        s.connection != nullptr) {
         *descriptor_of(result) = (struct descriptor){.socket = s};
         tcp_end(s)->copies++;
     }
@@ -103,12 +104,12 @@ ALSO_NAMED(fcntl, fcntl64);
 static void forget(int fd)
 {
     struct descriptor *d = descriptor_of(fd);
-    if (own_thread == NULL)
+    if (own_thread == nullptr)
         return;
     waits_forget(fd);
-    if (d->socket.connection != NULL && tcp_end(d->socket)->copies-- == 0)
+    if (d->socket.connection != nullptr && tcp_end(d->socket)->copies-- == 0)
         tcp_close(d->socket);
-    if (d->file != NULL) {
+    if (d->file != nullptr) {
         d->file->opens--;
         disk_release(d->file);
     }
@@ -144,7 +145,7 @@ long syscall(long number, ...)
     for (int i = 0; i < 6; i++)
         a[i] = va_arg(list, long);
     va_end(list);
-    switch (own_thread != NULL ? number : -1) {
+    switch (own_thread != nullptr ? number : -1) {
     case SYS_close:
         return close((int)a[0]);
     case SYS_getrandom:

@@ -18,13 +18,14 @@
 
 struct disk *disk_at(const char *path)
 {
-    if (own_thread == NULL || strncmp(path, ROOT "/", strlen(ROOT "/")) != 0)
-        return NULL;
+    if (own_thread == nullptr || strncmp(path, ROOT "/", strlen(ROOT "/")) != 0)
+        return nullptr;
     char *end;
     long host = strtol(path + strlen(ROOT "/"), &end, 10);
     if (host <= 0 || host >= HOSTS || end[0] != '/' || end[1] < '0' || end[1] >= '0' + DISKS)
-        return NULL;
-    return end[2] == '/' || end[2] == '\0' ? &shared->model.hosts[host].disks[end[1] - '0'] : NULL;
+        return nullptr;
+    return end[2] == '/' || end[2] == '\0' ? &shared->model.hosts[host].disks[end[1] - '0']
+                                           : nullptr;
 }
 
 struct disk *disk_of(const struct file *file)
@@ -41,8 +42,8 @@ struct file *disk_file(struct disk *disk, const struct stat64 *st)
             return file;
         if (file->inode != 0)
             continue;
-        if (disk == NULL)
-            return NULL;
+        if (disk == nullptr)
+            return nullptr;
         int host = (int)(((char *)disk - (char *)shared->model.hosts) / sizeof(struct host));
         *file = (struct file){.inode = st->st_ino,
                               .host = host,
@@ -56,7 +57,7 @@ struct file *disk_file(struct disk *disk, const struct stat64 *st)
 void disk_await(const struct disk *disk, enum hang kind)
 {
     while (own_process != 0 && disk->hangs >= kind)
-        turn_wait(NULL, shared->model.now_ns + HANG_LOOK_NS);
+        turn_wait(nullptr, shared->model.now_ns + HANG_LOOK_NS);
 }
 
 int disk_grow(struct file *file, int64_t size)
@@ -220,13 +221,13 @@ int disk_sync(struct file *file, bool is_folder)
     disk->failing_syncs -= fails;
     disk->syncs++;
     turn_wake_all(0, SYNC_OF(file->host));
-    turn_wait(NULL, write_pages(file, dirty_pages(file)));
+    turn_wait(nullptr, write_pages(file, dirty_pages(file)));
     disk_await(disk, HANGS_IN_SYNCS);
     changes_note(disk,
                  (struct change){.kind = fails ? CHANGE_FAILED_SYNC : CHANGE_SYNC,
                                  .inode = (int64_t)file->inode,
                                  .position = covered},
-                 NULL, NULL);
+                 nullptr, nullptr);
     return fails ? -EIO : 0;
 }
 

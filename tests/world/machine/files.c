@@ -16,17 +16,17 @@
 /* Returns the file of a descriptor, also if fopen() or opendir() has made it. */
 static struct file *file_of(int fd, struct stat64 *st)
 {
-    if (own_thread == NULL || REAL(fstat64)(fd, st) != 0 || st->st_dev != shared->device)
-        return NULL;
+    if (own_thread == nullptr || REAL(fstat64)(fd, st) != 0 || st->st_dev != shared->device)
+        return nullptr;
     struct file *file = descriptor_of(fd)->file;
-    return file != NULL ? file : disk_file(NULL, st);
+    return file != nullptr ? file : disk_file(nullptr, st);
 }
 
 /* Likewise, but first it waits while the disk hangs. */
 static struct file *file_to_change(int fd, struct stat64 *st)
 {
     struct file *file = file_of(fd, st);
-    if (file == NULL || disk_of(file)->hangs < HANGS_IN_CHANGES)
+    if (file == nullptr || disk_of(file)->hangs < HANGS_IN_CHANGES)
         return file;
     disk_await(disk_of(file), HANGS_IN_CHANGES);
     return file_of(fd, st);
@@ -43,7 +43,7 @@ ssize_t file_write(int fd, const struct iovec *parts, int count, off64_t positio
 {
     struct stat64 st;
     struct file *file = file_to_change(fd, &st);
-    if (file == NULL)
+    if (file == nullptr)
         return REAL(pwritev64v2)(fd, parts, count, position, 0);
     int flags = descriptor_of(fd)->flags;
     int64_t at = flags & O_APPEND              ? st.st_size
@@ -71,8 +71,8 @@ ssize_t file_write(int fd, const struct iovec *parts, int count, off64_t positio
 
 ssize_t pwritev64(int fd, const struct iovec *parts, int count, off64_t position)
 {
-    return descriptor_of(fd)->file != NULL ? file_write(fd, parts, count, position)
-                                           : REAL(pwritev64)(fd, parts, count, position);
+    return descriptor_of(fd)->file != nullptr ? file_write(fd, parts, count, position)
+                                              : REAL(pwritev64)(fd, parts, count, position);
 }
 ALSO_NAMED(pwritev, pwritev64);
 
@@ -87,7 +87,7 @@ ssize_t file_send(int fd, int from, off64_t *position, size_t size)
 {
     struct file *file = descriptor_of(fd)->file;
     ssize_t sent = REAL(sendfile64)(fd, from, position, size);
-    if (file != NULL && sent > 0)
+    if (file != nullptr && sent > 0)
         disk_dirty(file, lseek64(fd, 0, SEEK_CUR) - sent, sent);
     return sent;
 }
@@ -106,10 +106,11 @@ static bool is_cached(struct file *file)
 ssize_t preadv64v2(int fd, const struct iovec *parts, int count, off64_t position, int flags)
 {
     struct file *file = descriptor_of(fd)->file;
-    if (file != NULL && (flags & RWF_NOWAIT) &&
+    if (file != nullptr && (flags & RWF_NOWAIT) &&
         (!is_cached(file) || !disk_is_cached(file, position, (int64_t)parts->iov_len)))
         return with_errno(-EAGAIN);
-    return REAL(preadv64v2)(fd, parts, count, position, file != NULL ? flags & ~RWF_NOWAIT : flags);
+    return REAL(preadv64v2)(fd, parts, count, position,
+                            file != nullptr ? flags & ~RWF_NOWAIT : flags);
 }
 ALSO_NAMED(preadv2, preadv64v2);
 
@@ -117,9 +118,9 @@ ssize_t pread64(int fd, void *out, size_t size, off64_t position)
 {
     struct stat64 st;
     struct file *file = descriptor_of(fd)->file ?: file_of(fd, &st);
-    int64_t done_ns = file != NULL ? disk_load(file, position, (int64_t)size) : 0;
+    int64_t done_ns = file != nullptr ? disk_load(file, position, (int64_t)size) : 0;
     if (done_ns != 0)
-        turn_wait(NULL, done_ns);
+        turn_wait(nullptr, done_ns);
     return REAL(pread64)(fd, out, size, position);
 }
 ALSO_NAMED(pread, pread64);
@@ -143,7 +144,7 @@ int mincore(void *address, size_t size, unsigned char *pages)
 {
     int rc = REAL(mincore)(address, size, pages);
     int64_t position = mapped.position + ((char *)address - mapped.address);
-    if (rc == 0 && mapped.file != NULL && !disk_is_cached(mapped.file, position, (int64_t)size))
+    if (rc == 0 && mapped.file != nullptr && !disk_is_cached(mapped.file, position, (int64_t)size))
         memset(pages, 0, howmany(size, PAGE_BYTES));
     return rc;
 }
@@ -161,7 +162,7 @@ int ftruncate64(int fd, off64_t size)
 {
     struct stat64 st;
     struct file *file = file_to_change(fd, &st);
-    if (file == NULL)
+    if (file == nullptr)
         return REAL(ftruncate64)(fd, size);
     if (size <= st.st_size) {
         file->reserved_bytes = 0;
@@ -184,7 +185,7 @@ int fallocate64(int fd, int mode, off64_t position, off64_t size)
 {
     struct stat64 st;
     struct file *file = file_to_change(fd, &st);
-    if (file == NULL)
+    if (file == nullptr)
         return REAL(fallocate64)(fd, mode, position, size);
     if ((mode & ~FALLOC_FL_KEEP_SIZE) != 0)
         return (int)with_errno(-EOPNOTSUPP);
@@ -210,7 +211,7 @@ void file_note_stream(int fd)
     if (size <= 0)
         return;
     struct change change = {CHANGE_WRITE, (int64_t)d->file->inode, from, size, from, 0};
-    changes_note(disk_of(d->file), change, NULL, NULL);
+    changes_note(disk_of(d->file), change, nullptr, nullptr);
     disk_dirty(d->file, from, size);
     d->noted_bytes += size;
 }
@@ -220,7 +221,8 @@ int fsync(int fd)
     struct stat64 st;
     file_note_stream(fd);
     struct file *file = file_of(fd, &st);
-    return file != NULL ? (int)with_errno(disk_sync(file, S_ISDIR(st.st_mode))) : REAL(fsync)(fd);
+    return file != nullptr ? (int)with_errno(disk_sync(file, S_ISDIR(st.st_mode)))
+                           : REAL(fsync)(fd);
 }
 ALSO_NAMED(fdatasync, fsync);
 
@@ -228,7 +230,7 @@ int syncfs(int fd)
 {
     struct stat64 st;
     const struct file *file = file_of(fd, &st);
-    if (file == NULL)
+    if (file == nullptr)
         return REAL(syncfs)(fd);
     return disk_sync(&(struct file){.host = file->host, .disk = file->disk}, true);
 }
@@ -237,11 +239,11 @@ int syncfs(int fd)
 int sync_file_range(int fd, off64_t position, off64_t size, unsigned flags)
 {
     struct file *file = descriptor_of(fd)->file;
-    if (file == NULL)
+    if (file == nullptr)
         return REAL(sync_file_range)(fd, position, size, flags);
     int64_t done_ns = disk_write_back(file, position, size);
     if (done_ns != 0 && (flags & SYNC_FILE_RANGE_WAIT_AFTER)) {
-        turn_wait(NULL, done_ns);
+        turn_wait(nullptr, done_ns);
         disk_await(disk_of(file), HANGS_IN_SYNCS);
     }
     return 0;

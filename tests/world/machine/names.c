@@ -16,7 +16,7 @@
 
 static const char *absolute(int folder_fd, const char *name, char path[PATH_MAX])
 {
-    if (own_thread == NULL || name[0] == '/' || folder_fd == AT_FDCWD)
+    if (own_thread == nullptr || name[0] == '/' || folder_fd == AT_FDCWD)
         return name;
     char own_name[64];
     snprintf(own_name, sizeof(own_name), "/proc/self/fd/%d", folder_fd);
@@ -36,14 +36,14 @@ static int64_t folder_of(const char *path)
 static void note_created(struct disk *disk, const char *path)
 {
     changes_note(disk, (struct change){.kind = CHANGE_CREATE, .inode = folder_of(path)}, path,
-                 NULL);
+                 nullptr);
 }
 
 /* Returns the disk of a path that is about to change, when it does not hang. */
 static struct disk *disk_to_change(const char *path)
 {
     struct disk *disk = disk_at(path);
-    if (disk != NULL)
+    if (disk != nullptr)
         disk_await(disk, HANGS_IN_CHANGES);
     return disk;
 }
@@ -56,9 +56,9 @@ int open64(const char *path, int flags, ...)
     va_end(list);
     struct disk *disk = flags & (O_CREAT | O_TRUNC) ? disk_to_change(path) : disk_at(path);
     int same_as;
-    if (sscanf(path, "/proc/self/fd/%d", &same_as) == 1 && descriptor_of(same_as)->file != NULL)
+    if (sscanf(path, "/proc/self/fd/%d", &same_as) == 1 && descriptor_of(same_as)->file != nullptr)
         disk = disk_of(descriptor_of(same_as)->file);
-    if (disk == NULL)
+    if (disk == nullptr)
         return REAL(open64)(path, flags, mode);
     bool is_new = (flags & O_CREAT) && access(path, F_OK) != 0;
     int fd = REAL(open64)(path, flags & ~O_TRUNC, mode);
@@ -85,26 +85,26 @@ int __open64_2(const char *path, int flags)
 /* The kernel's figures about the process would differ from run to run, so they are missing. */
 FILE *fopen64(const char *path, const char *mode)
 {
-    if (mode[0] != 'r' && disk_at(path) != NULL) {
+    if (mode[0] != 'r' && disk_at(path) != nullptr) {
         if (mode[0] != 'w')
             give_up("fopen() for appending is not modelled");
         int fd = open64(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0666);
         descriptor_of(fd)->is_stream = fd >= 0;
-        return fd >= 0 ? fdopen(fd, mode) : NULL;
+        return fd >= 0 ? fdopen(fd, mode) : nullptr;
     }
     bool is_figure = strncmp(path, "/proc/self/task/", strlen("/proc/self/task/")) == 0 ||
                      strcmp(path, "/proc/self/statm") == 0 || strcmp(path, "/proc/self/io") == 0;
-    return REAL(fopen64)(own_thread != NULL && is_figure ? "" : path, mode);
+    return REAL(fopen64)(own_thread != nullptr && is_figure ? "" : path, mode);
 }
 ALSO_NAMED(fopen, fopen64);
 
 int mkdir(const char *path, mode_t mode)
 {
     struct disk *disk = disk_to_change(path);
-    if (disk != NULL && disk->used_bytes >= disk->capacity_bytes && access(path, F_OK) != 0)
+    if (disk != nullptr && disk->used_bytes >= disk->capacity_bytes && access(path, F_OK) != 0)
         return (int)with_errno(-ENOSPC);
     int rc = REAL(mkdir)(path, mode);
-    if (rc == 0 && disk != NULL)
+    if (rc == 0 && disk != nullptr)
         note_created(disk, path);
     return rc;
 }
@@ -116,7 +116,7 @@ int linkat(int from_fd, const char *from, int to_fd, const char *name, int flags
     struct disk *disk = disk_to_change(to);
     struct stat64 st;
     int rc = REAL(linkat)(from_fd, from, to_fd, name, flags);
-    if (rc == 0 && disk != NULL && REAL(stat64)(to, &st) == 0) {
+    if (rc == 0 && disk != nullptr && REAL(stat64)(to, &st) == 0) {
         struct file *file = disk_file(disk, &st);
         file->more_names += !file->is_removed; /* a power cut may bring its only name back */
         file->is_removed = false;
@@ -146,14 +146,14 @@ int unlinkat(int folder_fd, const char *name, int flags)
     const char *path = absolute(folder_fd, name, buffer);
     struct disk *disk = disk_to_change(path);
     struct stat64 st;
-    if (disk == NULL || REAL(lstat64)(path, &st) != 0)
+    if (disk == nullptr || REAL(lstat64)(path, &st) != 0)
         return REAL(unlinkat)(folder_fd, name, flags);
     struct change change = {
         .kind = CHANGE_REMOVE, .inode = folder_of(path), .size = changes_keep(disk, path)};
     if (REAL(unlinkat)(folder_fd, name, flags) != 0)
         return -1;
     lose_name(disk, &st);
-    changes_note(disk, change, path, NULL);
+    changes_note(disk, change, path, nullptr);
     return 0;
 }
 
@@ -177,7 +177,7 @@ int rename(const char *from, const char *to)
     struct disk *disk = disk_to_change(from);
     if (disk != disk_at(to) && own_process != 0)
         return (int)with_errno(-EXDEV);
-    if (disk == NULL)
+    if (disk == nullptr)
         return REAL(rename)(from, to);
     struct stat64 replaced;
     bool replaces = REAL(lstat64)(to, &replaced) == 0;
@@ -196,10 +196,10 @@ int rename(const char *from, const char *to)
 /* Each disk is a device of its own, and times are those of the host's clock. */
 static int describe(int rc, struct disk *disk, struct stat64 *st)
 {
-    if (rc != 0 || own_thread == NULL || st->st_dev != shared->device)
+    if (rc != 0 || own_thread == nullptr || st->st_dev != shared->device)
         return rc;
     const struct file *file = disk_file(disk, st);
-    if (file == NULL)
+    if (file == nullptr)
         return 0;
     st->st_dev = FIRST_DEVICE + (dev_t)file->disk;
     st->st_mtim = st->st_ctim = st->st_atim = clock_timespec(file->modified_ns);
@@ -212,7 +212,7 @@ static int describe(int rc, struct disk *disk, struct stat64 *st)
 
 int fstat64(int fd, struct stat64 *st)
 {
-    return describe(REAL(fstat64)(fd, st), NULL, st);
+    return describe(REAL(fstat64)(fd, st), nullptr, st);
 }
 
 int fstatat64(int folder_fd, const char *name, struct stat64 *st, int flags)
@@ -255,10 +255,10 @@ int __lxstat64(int version, const char *path, struct stat64 *st)
 
 static int touch(int rc, const struct stat64 *st, const struct timespec times[2])
 {
-    struct file *file = rc == 0 && own_thread != NULL ? disk_file(NULL, st) : NULL;
-    if (file != NULL && (times == NULL || times[1].tv_nsec == UTIME_NOW))
+    struct file *file = rc == 0 && own_thread != nullptr ? disk_file(nullptr, st) : nullptr;
+    if (file != nullptr && (times == nullptr || times[1].tv_nsec == UTIME_NOW))
         file->modified_ns = clock_wall_ns();
-    else if (file != NULL && times[1].tv_nsec != UTIME_OMIT)
+    else if (file != nullptr && times[1].tv_nsec != UTIME_OMIT)
         file->modified_ns = clock_ns(&times[1]);
     return rc;
 }
@@ -278,7 +278,7 @@ int utimensat(int folder_fd, const char *name, const struct timespec times[2], i
 
 static int describe_room(int rc, const struct disk *disk, struct statvfs64 *out)
 {
-    if (rc != 0 || disk == NULL)
+    if (rc != 0 || disk == nullptr)
         return rc;
     out->f_bsize = out->f_frsize = PAGE_BYTES;
     out->f_blocks = (fsblkcnt64_t)disk->capacity_bytes / PAGE_BYTES;
@@ -297,5 +297,5 @@ int statvfs64(const char *path, struct statvfs64 *out)
 int fstatvfs64(int fd, struct statvfs64 *out)
 {
     const struct file *file = descriptor_of(fd)->file;
-    return describe_room(REAL(fstatvfs64)(fd, out), file != NULL ? disk_of(file) : NULL, out);
+    return describe_room(REAL(fstatvfs64)(fd, out), file != nullptr ? disk_of(file) : nullptr, out);
 }

@@ -51,23 +51,23 @@ static int process_add(int host)
 __attribute__((constructor)) static void join_world(void)
 {
     const char *seed = getenv("WORLD_SEED"), *process = getenv("WORLD_PROCESS");
-    if (seed == NULL && process == NULL)
+    if (seed == nullptr && process == nullptr)
         return;
-    int fd = open(ROOT ".shared", O_RDWR | (seed != NULL ? O_CREAT | O_EXCL : 0), 0600);
+    int fd = open(ROOT ".shared", O_RDWR | (seed != nullptr ? O_CREAT | O_EXCL : 0), 0600);
     struct stat st;
     if (fd < 0 || ftruncate(fd, sizeof(*shared)) != 0 || fstat(fd, &st) != 0)
         give_up(ROOT ".shared cannot be opened");
-    shared = mmap(NULL, sizeof(*shared), PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+    shared = mmap(nullptr, sizeof(*shared), PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
     if (shared == MAP_FAILED || close(fd) != 0)
         give_up(ROOT ".shared cannot be mapped");
-    if (seed != NULL) {
-        shared->chance = strtoull(seed, NULL, 10);
+    if (seed != nullptr) {
+        shared->chance = strtoull(seed, nullptr, 10);
         shared->device = st.st_dev;
         shared->model.now_ns = FIRST_NS;
         shared->processes[process_add(0)].pid = getpid();
         shared->threads[0].has_turn = 1;
     }
-    own_process = seed != NULL ? 0 : (int)strtol(process, NULL, 10);
+    own_process = seed != nullptr ? 0 : (int)strtol(process, nullptr, 10);
     struct process *p = &shared->processes[own_process];
     own_host = p->host;
     turn_await(&shared->threads[p->first_thread]);
@@ -94,19 +94,19 @@ static void *reap(void *arg)
     if (TEMP_FAILURE_RETRY(waitpid(p->pid, &p->status, 0)) < 0)
         give_up("a process cannot be waited for");
     if (p->is_killed)
-        return NULL;
+        return nullptr;
     if (!p->has_begun) /* the loader has refused it */
         turn_await(&shared->threads[p->first_thread]);
     if (&shared->processes[shared->threads[shared->running].process] != p)
         give_up("a process was ended from outside");
     process_ended(p);
     turn_pass();
-    return NULL;
+    return nullptr;
 }
 
 int sigtimedwait(const sigset_t *signals, siginfo_t *info, const struct timespec *timeout)
 {
-    if (own_thread == NULL)
+    if (own_thread == nullptr)
         return REAL(sigtimedwait)(signals, info, timeout);
     struct process *p = &shared->processes[own_process];
     int64_t until_ns = clock_after(timeout);
@@ -124,7 +124,7 @@ int sigtimedwait(const sigset_t *signals, siginfo_t *info, const struct timespec
 int sigpending(sigset_t *signals)
 {
     int rc = REAL(sigpending)(signals);
-    if (own_thread != NULL && shared->processes[own_process].has_sigterm)
+    if (own_thread != nullptr && shared->processes[own_process].has_sigterm)
         sigaddset(signals, SIGTERM);
     return rc;
 }
@@ -149,7 +149,7 @@ void world_started(int process, int pid)
     struct process *p = &shared->processes[process];
     p->pid = pid;
     pthread_t reaper;
-    if (REAL(pthread_create)(&reaper, NULL, reap, p) != 0)
+    if (REAL(pthread_create)(&reaper, nullptr, reap, p) != 0)
         give_up("a thread could not be started");
     p->reaper = reaper;
 }
@@ -168,7 +168,7 @@ void world_terminate(int process)
 static void join_reaper(struct process *p)
 {
     if (p->reaper != 0)
-        REAL(pthread_join)(p->reaper, NULL);
+        REAL(pthread_join)(p->reaper, nullptr);
     p->reaper = 0;
 }
 
@@ -199,5 +199,5 @@ int world_wait(int process, int64_t until_ns)
 void world_stand_still(int64_t duration_ns)
 {
     struct timespec duration = clock_timespec(duration_ns);
-    REAL(clock_nanosleep)(CLOCK_MONOTONIC, 0, &duration, NULL);
+    REAL(clock_nanosleep)(CLOCK_MONOTONIC, 0, &duration, nullptr);
 }

@@ -26,7 +26,7 @@
 #define REAL(name)                                                                                 \
     ({                                                                                             \
         static __typeof__(name) *found;                                                            \
-        found != NULL ? found : (found = dlsym(RTLD_NEXT, #name));                                 \
+        found != nullptr ? found : (found = dlsym(RTLD_NEXT, #name));                              \
     })
 
 /* Gives a function of this file a second name, such as pwrite beside pwrite64. */

@@ -28,7 +28,7 @@ static struct socket socket_of(int fd)
 
 static bool is_real(int fd)
 {
-    return socket_of(fd).connection == NULL;
+    return socket_of(fd).connection == nullptr;
 }
 
 /* An eventfd holds the number and the flags, and is never used. */
@@ -48,13 +48,13 @@ static bool await_events(int fd, int flags, uint32_t events)
     if ((flags & MSG_DONTWAIT) || (fcntl(fd, F_GETFL) & O_NONBLOCK))
         return false;
     tcp_wake_me(socket_of(fd), events);
-    turn_wait(NULL, NEVER);
+    turn_wait(nullptr, NEVER);
     return !is_real(fd);
 }
 
 int socket(int family, int type, int protocol)
 {
-    if (own_thread == NULL || (family != AF_INET && family != AF_INET6))
+    if (own_thread == nullptr || (family != AF_INET && family != AF_INET6))
         return REAL(socket)(family, type, protocol);
     if (family != AF_INET || (type & ~(SOCK_NONBLOCK | SOCK_CLOEXEC)) != SOCK_STREAM)
         return (int)with_errno(-EAFNOSUPPORT);
@@ -74,7 +74,7 @@ static int tell_address(const struct end *e, struct sockaddr *out, socklen_t *si
     struct sockaddr_in address = {.sin_family = AF_INET,
                                   .sin_port = htons((uint16_t)e->port),
                                   .sin_addr = {htonl(FIRST_ADDRESS + (uint32_t)e->host)}};
-    if (out != NULL) {
+    if (out != nullptr) {
         memcpy(out, &address, MIN(*size, sizeof(address)));
         *size = sizeof(address);
     }

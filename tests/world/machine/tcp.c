@@ -251,7 +251,7 @@ static struct connection *listener_at(int host, int port)
         if (c->exists && c->ends[0].listens && c->ends[0].host == host && c->ends[0].port == port)
             return c;
     }
-    return NULL;
+    return nullptr;
 }
 
 static void on_syn(struct socket s)
@@ -262,8 +262,8 @@ static void on_syn(struct socket s)
         return;
     }
     struct connection *listener = listener_at(peer->host, peer->port);
-    send_packet(other_side(s), listener != NULL ? SYN_ACK : RESET, shared->model.now_ns);
-    if (listener == NULL)
+    send_packet(other_side(s), listener != nullptr ? SYN_ACK : RESET, shared->model.now_ns);
+    if (listener == nullptr)
         return;
     peer->state = END_OPEN;
     peer->is_connected = true;
@@ -421,7 +421,7 @@ struct socket tcp_open(int process)
 int tcp_listen(struct socket s)
 {
     struct end *e = tcp_end(s);
-    if (!e->listens && listener_at(e->host, e->port) != NULL)
+    if (!e->listens && listener_at(e->host, e->port) != nullptr)
         return -EADDRINUSE;
     e->listens = true;
     return 0;
@@ -437,14 +437,14 @@ void tcp_connect(struct socket s, int host, int port)
 
 int tcp_accept(struct socket listener, struct socket *out)
 {
-    struct connection *oldest = NULL;
+    struct connection *oldest = nullptr;
     for (int i = 0; tcp_end(listener)->unaccepted > 0 && i < shared->connections_count; i++) {
         struct connection *c = &shared->connections[i];
         if (c->exists && c->listener == index_of(listener) &&
-            (oldest == NULL || c->number < oldest->number))
+            (oldest == nullptr || c->number < oldest->number))
             oldest = c;
     }
-    if (oldest == NULL)
+    if (oldest == nullptr)
         return -EAGAIN;
     oldest->listener = NOBODY;
     tcp_end(listener)->unaccepted--;

@@ -53,7 +53,7 @@ static void *thread_run(void *arg)
 
 int pthread_create(pthread_t *id, const pthread_attr_t *how, void *(*run)(void *), void *arg)
 {
-    if (own_thread == NULL)
+    if (own_thread == nullptr)
         return REAL(pthread_create)(id, how, run, arg);
     struct thread *t = turn_add(own_process);
     struct start *start = malloc(sizeof(*start));
@@ -66,7 +66,7 @@ int pthread_create(pthread_t *id, const pthread_attr_t *how, void *(*run)(void *
 
 int pthread_join(pthread_t id, void **result)
 {
-    for (int i = 0; own_thread != NULL && i < shared->threads_count; i++) {
+    for (int i = 0; own_thread != nullptr && i < shared->threads_count; i++) {
         struct thread *t = &shared->threads[i];
         while (t->exists && t->process == own_process && t->id == id)
             turn_wait(t, NEVER);
@@ -76,7 +76,7 @@ int pthread_join(pthread_t id, void **result)
 
 int pthread_once(pthread_once_t *once, void (*run)(void))
 {
-    if (own_thread == NULL)
+    if (own_thread == nullptr)
         return REAL(pthread_once)(once, run);
     while (*once == ONCE_RUNS)
         turn_wait(once, NEVER);
@@ -98,13 +98,13 @@ static void await_release(const void *lock)
 
 static void announce_release(const void *lock)
 {
-    if (own_thread != NULL && lock_waiters > 0)
+    if (own_thread != nullptr && lock_waiters > 0)
         turn_wake_all(own_process, lock);
 }
 
 int pthread_mutex_lock(pthread_mutex_t *mutex)
 {
-    if (own_thread == NULL)
+    if (own_thread == nullptr)
         return REAL(pthread_mutex_lock)(mutex);
     turn_maybe_preempt();
     while (pthread_mutex_trylock(mutex) == EBUSY)
@@ -120,7 +120,7 @@ int pthread_mutex_unlock(pthread_mutex_t *mutex)
 
 int pthread_rwlock_rdlock(pthread_rwlock_t *lock)
 {
-    if (own_thread == NULL)
+    if (own_thread == nullptr)
         return REAL(pthread_rwlock_rdlock)(lock);
     while (pthread_rwlock_tryrdlock(lock) == EBUSY)
         await_release(lock);
@@ -129,7 +129,7 @@ int pthread_rwlock_rdlock(pthread_rwlock_t *lock)
 
 int pthread_rwlock_wrlock(pthread_rwlock_t *lock)
 {
-    if (own_thread == NULL)
+    if (own_thread == nullptr)
         return REAL(pthread_rwlock_wrlock)(lock);
     while (pthread_rwlock_trywrlock(lock) == EBUSY)
         await_release(lock);
@@ -152,20 +152,20 @@ static int await_condition(pthread_cond_t *condition, pthread_mutex_t *mutex, in
 
 int pthread_cond_wait(pthread_cond_t *condition, pthread_mutex_t *mutex)
 {
-    return own_thread != NULL ? await_condition(condition, mutex, NEVER)
-                              : REAL(pthread_cond_wait)(condition, mutex);
+    return own_thread != nullptr ? await_condition(condition, mutex, NEVER)
+                                 : REAL(pthread_cond_wait)(condition, mutex);
 }
 
 int pthread_cond_timedwait(pthread_cond_t *condition, pthread_mutex_t *mutex,
                            const struct timespec *until)
 {
-    return own_thread != NULL ? await_condition(condition, mutex, clock_deadline(until))
-                              : REAL(pthread_cond_timedwait)(condition, mutex, until);
+    return own_thread != nullptr ? await_condition(condition, mutex, clock_deadline(until))
+                                 : REAL(pthread_cond_timedwait)(condition, mutex, until);
 }
 
 int pthread_cond_signal(pthread_cond_t *condition)
 {
-    if (own_thread == NULL)
+    if (own_thread == nullptr)
         return REAL(pthread_cond_signal)(condition);
     turn_wake_one(own_process, condition);
     return 0;
@@ -173,7 +173,7 @@ int pthread_cond_signal(pthread_cond_t *condition)
 
 int pthread_cond_broadcast(pthread_cond_t *condition)
 {
-    if (own_thread == NULL)
+    if (own_thread == nullptr)
         return REAL(pthread_cond_broadcast)(condition);
     turn_wake_all(own_process, condition);
     return 0;
@@ -193,13 +193,13 @@ static int await_semaphore(sem_t *semaphore, int64_t until_ns)
 
 int sem_wait(sem_t *semaphore)
 {
-    return own_thread != NULL ? await_semaphore(semaphore, NEVER) : REAL(sem_wait)(semaphore);
+    return own_thread != nullptr ? await_semaphore(semaphore, NEVER) : REAL(sem_wait)(semaphore);
 }
 
 int sem_clockwait(sem_t *semaphore, clockid_t id, const struct timespec *until)
 {
-    return own_thread != NULL ? await_semaphore(semaphore, clock_deadline(until))
-                              : REAL(sem_clockwait)(semaphore, id, until);
+    return own_thread != nullptr ? await_semaphore(semaphore, clock_deadline(until))
+                                 : REAL(sem_clockwait)(semaphore, id, until);
 }
 
 int sem_timedwait(sem_t *semaphore, const struct timespec *until)
@@ -209,15 +209,15 @@ int sem_timedwait(sem_t *semaphore, const struct timespec *until)
 
 int sem_post(sem_t *semaphore)
 {
-    if (own_thread != NULL)
+    if (own_thread != nullptr)
         turn_wake_all(own_process, semaphore);
     return REAL(sem_post)(semaphore);
 }
 
 int sched_yield(void)
 {
-    if (own_thread == NULL)
+    if (own_thread == nullptr)
         return REAL(sched_yield)();
-    turn_wait(NULL, shared->model.now_ns + shared->model.tick_ns);
+    turn_wait(nullptr, shared->model.now_ns + shared->model.tick_ns);
     return 0;
 }

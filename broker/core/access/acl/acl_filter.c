@@ -84,9 +84,9 @@ const char *acl_wrong(const struct acl *acl)
         return "The name of the resource is empty";
     if (acl->resource == ACL_CLUSTER && !slice_equal(acl->name, ACL_CLUSTER_NAME))
         return "The name of a cluster resource must be kafka-cluster";
-    if (memchr(acl->principal.data, ':', acl->principal.size) == NULL)
+    if (memchr(acl->principal.data, ':', acl->principal.size) == nullptr)
         return "A principal needs a type and a name, such as User:alice";
     if (!access_host_valid(acl->host))
         return "The host must be *, an address, or a network such as 10.0.0.0/8";
-    return NULL;
+    return nullptr;
 }

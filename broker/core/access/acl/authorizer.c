@@ -34,10 +34,10 @@ struct access_address access_address_parse(struct slice text)
 static int network_parse(struct slice text, struct access_address *network)
 {
     const uint8_t *slash = memchr(text.data, '/', text.size);
-    size_t size = slash != NULL ? (size_t)(slash - text.data) : text.size;
+    size_t size = slash != nullptr ? (size_t)(slash - text.data) : text.size;
     *network = access_address_parse(slice_of(text.data, size));
     int bits_max = network->family == AF_INET ? 32 : 128;
-    if (network->family == 0 || slash == NULL)
+    if (network->family == 0 || slash == nullptr)
         return network->family == 0 ? -1 : bits_max;
     int bits = 0;
     size_t digits = text.size - size - 1;
@@ -69,7 +69,7 @@ bool access_host_valid(struct slice host)
 {
     struct access_address network;
     return host.size > 0 &&
-           (memchr(host.data, '/', host.size) == NULL || network_parse(host, &network) >= 0);
+           (memchr(host.data, '/', host.size) == nullptr || network_parse(host, &network) >= 0);
 }
 
 /* ---- finding ACLs -------------------------------------------------------------------------- */
@@ -124,8 +124,8 @@ static uint32_t operations_of(const struct acl *acl)
 
 bool access_group_next(struct slice *groups, struct slice *group)
 {
-    const uint8_t *end = groups->size > 0 ? memchr(groups->data, '\0', groups->size) : NULL;
-    if (end == NULL)
+    const uint8_t *end = groups->size > 0 ? memchr(groups->data, '\0', groups->size) : nullptr;
+    if (end == nullptr)
         return false;
     *group = slice_of(groups->data, (size_t)(end - groups->data));
     *groups = slice_of(end + 1, groups->size - group->size - 1);
@@ -195,8 +195,8 @@ static void add_prefixes(const struct access_rules *rules, const struct access_c
     struct acl place = {.resource = (uint8_t)resource, .pattern = ACL_PREFIXED, .name = name};
     while (place.name.size > 0) {
         int end = find(rules, &place, true);
-        const struct acl *last = end > 0 ? &rules->acls[end - 1] : NULL;
-        if (last == NULL || last->resource != resource || last->pattern != ACL_PREFIXED)
+        const struct acl *last = end > 0 ? &rules->acls[end - 1] : nullptr;
+        if (last == nullptr || last->resource != resource || last->pattern != ACL_PREFIXED)
             return;
         size_t common = common_size(last->name, place.name);
         place.name.size = common;

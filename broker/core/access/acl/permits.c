@@ -52,7 +52,7 @@ void permits_add_groups(struct permits *p, const struct access_settings *setting
 
 void permits_free(struct permits *p)
 {
-    if (p == NULL)
+    if (p == nullptr)
         return;
     map_deinit(&p->decisions);
     buffer_deinit(&p->names);

@@ -26,42 +26,42 @@ struct client_token {
 static const char *flaw_of(const struct settings *s)
 {
     const char *url = setting(s, URL);
-    if (url != NULL && strncmp(url, "file:/", 6) == 0)
-        return NULL;
-    if (url == NULL || !token_source_is_remote(url))
+    if (url != nullptr && strncmp(url, "file:/", 6) == 0)
+        return nullptr;
+    if (url == nullptr || !token_source_is_remote(url))
         return "OAUTHBEARER needs " URL
                ": https://HOST/PATH of the provider, or file:///PATH of a token";
-    if (setting(s, OAUTH "assertion.file") != NULL ||
-        setting(s, OAUTH "assertion.private.key.file") != NULL ||
-        (setting(s, OAUTH "grant.type") != NULL &&
+    if (setting(s, OAUTH "assertion.file") != nullptr ||
+        setting(s, OAUTH "assertion.private.key.file") != nullptr ||
+        (setting(s, OAUTH "grant.type") != nullptr &&
          !setting_is(s, OAUTH "grant.type", "client_credentials")))
         return "assertions are not supported. Use a client's secret, or a token in a file";
-    if (setting(s, OAUTH "client.id") == NULL)
+    if (setting(s, OAUTH "client.id") == nullptr)
         return "the client's id is missing. Set " OAUTH
                "client.id, or clientId in sasl.jaas.config";
-    if (setting(s, OAUTH "client.secret") == NULL)
+    if (setting(s, OAUTH "client.secret") == nullptr)
         return "the client's secret is missing. Set MILLRACE_PASSWORD, " OAUTH
                "client.secret, or clientSecret in sasl.jaas.config";
-    return NULL;
+    return nullptr;
 }
 
 struct client_token *client_token_new(const struct settings *s, struct buffer *why)
 {
     char error[HTTPS_ERROR_MAX];
     const char *flaw = flaw_of(s);
-    struct https *https = NULL;
+    struct https *https = nullptr;
     struct https_settings reach = {.proxy = setting(s, OAUTH "proxy.url"),
                                    .truststore = setting_is(s, "https.ca.location", "probe")
-                                                     ? NULL
+                                                     ? nullptr
                                                      : setting(s, "https.ca.location"),
                                    .truststore_password = setting(s, "https.ca.password"),
                                    .trusted = setting(s, "https.ca.pem")};
-    if (flaw == NULL && token_source_is_remote(setting(s, URL)) &&
-        (https = https_new(&reach, error)) == NULL)
+    if (flaw == nullptr && token_source_is_remote(setting(s, URL)) &&
+        (https = https_new(&reach, error)) == nullptr)
         flaw = error;
-    if (flaw != NULL) {
+    if (flaw != nullptr) {
         buffer_printf(why, "%s", flaw);
-        return NULL;
+        return nullptr;
     }
     struct client_token *t = mem_zalloc(sizeof(*t));
     *t = (struct client_token){.settings = s, .https = https};
@@ -85,12 +85,12 @@ static int file_read(struct client_token *t, struct buffer *why)
     struct buffer text = {0};
     const char *url = setting(t->settings, URL);
     const char *error = text_file_read(url + strlen("file:"), &text);
-    if (error == NULL && !token_take(t, slice_trim(buffer_slice(&text))))
+    if (error == nullptr && !token_take(t, slice_trim(buffer_slice(&text))))
         error = "it must have one token and nothing else";
     text_wipe(&text);
-    if (error != NULL)
+    if (error != nullptr)
         buffer_printf(why, "cannot use %s: %s", url, error);
-    return error != NULL ? -EINVAL : 0;
+    return error != nullptr ? -EINVAL : 0;
 }
 
 /* RFC 6749 escapes the id and the secret. Kafka's clients do that only on request. */
@@ -109,7 +109,7 @@ static bool provider_ask(const struct client_token *t, struct buffer *body,
     const struct settings *s = t->settings;
     struct buffer form = {0}, id = {0}, secret = {0};
     buffer_printf(&form, "grant_type=client_credentials");
-    if (setting(s, OAUTH "scope") != NULL)
+    if (setting(s, OAUTH "scope") != nullptr)
         form_add(&form, "scope", slice_from_text(setting(s, OAUTH "scope")));
     buffer_append(&form, "", 1);
     struct https_request request = {setting(s, URL), (const char *)form.data,
@@ -142,7 +142,7 @@ static int fetch(struct client_token *t, struct buffer *why)
     const struct json *map = json_read(&arena, buffer_slice(&body));
     if (good && token_take(t, form_answer_text(map, "access_token"))) {
         const struct json *life = json_get(map, "expires_in");
-        if (life != NULL && slice_to_number(life->text, 0, INT32_MAX, &life_s))
+        if (life != nullptr && slice_to_number(life->text, 0, INT32_MAX, &life_s))
             t->renew_ms = asked_ms + life_s * 1000 / 2;
     } else if (form_answer_text(map, "error").size > 0) {
         buffer_printf(why, "the identity provider refuses the client");
@@ -165,7 +165,7 @@ int client_token_message(struct client_token *t, struct buffer *out, struct buff
     int err = 0;
     mutex_lock(&t->lock);
     if (clock_wall_ms() >= t->renew_ms)
-        err = t->https != NULL ? fetch(t, why) : file_read(t, why);
+        err = t->https != nullptr ? fetch(t, why) : file_read(t, why);
     if (err == 0)
         buffer_printf(out, "n,,\1auth=Bearer " SLICE_FMT "\1", SLICE_ARG(buffer_slice(&t->token)));
     mutex_unlock(&t->lock);

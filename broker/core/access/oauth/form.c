@@ -3,8 +3,9 @@
 
 struct slice form_answer_text(const struct json *map, const char *name)
 {
-    const struct json *value = map != NULL && map->kind == JSON_MAP ? json_get(map, name) : NULL;
-    return value != NULL && value->kind == JSON_STRING ? value->text : SLICE("");
+    const struct json *value =
+        map != nullptr && map->kind == JSON_MAP ? json_get(map, name) : nullptr;
+    return value != nullptr && value->kind == JSON_STRING ? value->text : SLICE("");
 }
 
 void form_escape(struct buffer *out, struct slice text)

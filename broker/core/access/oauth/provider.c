@@ -41,7 +41,7 @@ struct provider *provider_new(const struct provider_settings *settings)
 
 void provider_free(struct provider *p)
 {
-    if (p == NULL)
+    if (p == nullptr)
         return;
     for (int i = 0; i < ENDPOINTS; i++)
         free(p->endpoints[i]);
@@ -82,7 +82,7 @@ static struct slice derive(const struct provider *p, const struct provider_login
     uint8_t hash[SHA256_DIGEST_LENGTH];
     snprintf(text, sizeof(text), "%s %s", purpose, l->ticket);
     CHECK(HMAC(EVP_sha256(), p->key, sizeof(p->key), (const uint8_t *)text, strlen(text), hash,
-               NULL) != NULL);
+               nullptr) != nullptr);
     hash_text(hash, out);
     return slice_from_text(out);
 }
@@ -93,7 +93,7 @@ static struct slice derive(const struct provider *p, const struct provider_login
 static bool is_address(const char *issuer, struct slice url)
 {
     bool plain = strncmp(issuer, "http://", 7) == 0;
-    return url.size > 8 && memchr(url.data, '\0', url.size) == NULL &&
+    return url.size > 8 && memchr(url.data, '\0', url.size) == nullptr &&
            (memcmp(url.data, "https://", 8) == 0 || (plain && memcmp(url.data, "http://", 7) == 0));
 }
 
@@ -141,10 +141,10 @@ static char *endpoint_find(struct provider *p, struct provider_login *l, enum en
 {
     mutex_lock(&p->lock);
     bool known =
-        p->endpoints[which] != NULL && clock_monotonic_ms() - p->described_ms < DESCRIPTION_MS;
+        p->endpoints[which] != nullptr && clock_monotonic_ms() - p->described_ms < DESCRIPTION_MS;
     mutex_unlock(&p->lock);
     if (!known && !describe(p, l))
-        return NULL;
+        return nullptr;
     mutex_lock(&p->lock);
     char *url = mem_strdup(p->endpoints[which]);
     mutex_unlock(&p->lock);
@@ -158,17 +158,17 @@ bool provider_begin(struct provider *p, struct provider_login *l, struct buffer 
     char *endpoint = endpoint_find(p, l, FOR_BROWSERS), text[HASH_TEXT_SIZE], id[UUID_TEXT_SIZE];
     uint8_t challenge[SHA256_DIGEST_LENGTH];
     struct uuid chance;
-    if (endpoint == NULL)
+    if (endpoint == nullptr)
         return false;
     rng_system_bytes(&chance, sizeof(chance));
     uuid_to_text(chance, id);
     snprintf(l->ticket, sizeof(l->ticket), "%lld.%s", (long long)clock_wall_ms() / 1000, id);
     buffer_printf(url, "%s%cresponse_type=code&code_challenge_method=S256", endpoint,
-                  strchr(endpoint, '?') != NULL ? '&' : '?');
+                  strchr(endpoint, '?') != nullptr ? '&' : '?');
     free(endpoint);
     form_add(url, "client_id", slice_from_text(p->settings.client));
     form_add(url, "scope", slice_from_text(p->settings.scope));
-    if (p->settings.audience != NULL && *p->settings.audience != '\0')
+    if (p->settings.audience != nullptr && *p->settings.audience != '\0')
         form_add(url, "audience", slice_from_text(p->settings.audience));
     form_add(url, "redirect_uri", l->redirect);
     form_add(url, "state", derive(p, l, "state", text));
@@ -214,17 +214,17 @@ bool provider_redeem(struct provider *p, struct provider_login *l, struct slice 
     struct slice ours = derive(p, l, "state", text);
     if (state.size != ours.size || CRYPTO_memcmp(state.data, ours.data, ours.size) != 0)
         return fail(l, "this browser did not begin this login on this node");
-    if (clock_wall_ms() / 1000 - strtoll(l->ticket, NULL, 10) > PROVIDER_TICKET_S)
+    if (clock_wall_ms() / 1000 - strtoll(l->ticket, nullptr, 10) > PROVIDER_TICKET_S)
         return fail(l, "the login took too long");
     char *endpoint = endpoint_find(p, l, FOR_TOKENS);
-    if (endpoint == NULL)
+    if (endpoint == nullptr)
         return false;
     struct buffer all = {0}; /* the form, the user and the password, each with a NUL */
     buffer_printf(&all, "grant_type=authorization_code");
     form_add(&all, "code", code);
     form_add(&all, "redirect_uri", l->redirect);
     form_add(&all, "code_verifier", derive(p, l, "verifier", text));
-    if (s->secret == NULL)
+    if (s->secret == nullptr)
         form_add(&all, "client_id", slice_from_text(s->client));
     buffer_append(&all, "", 1);
     size_t user = all.size;
@@ -234,7 +234,7 @@ bool provider_redeem(struct provider *p, struct provider_login *l, struct slice 
     form_escape(&all, slice_from_text(s->secret));
     buffer_append(&all, "", 1);
     const char *texts = (const char *)all.data;
-    struct https_request request = {endpoint, texts, s->secret != NULL ? texts + user : NULL,
+    struct https_request request = {endpoint, texts, s->secret != nullptr ? texts + user : nullptr,
                                     texts + password};
     bool good = tokens_ask(p, l, &request);
     buffer_deinit(&all);
@@ -258,5 +258,5 @@ bool provider_confirm(struct provider *p, struct provider_login *l)
     buffer_deinit(&user);
     if (checked != TOKEN_CHECKED)
         return fail(l, "the key of the ID token is not there yet");
-    return found.wrong == NULL || fail(l, "the ID token is refused: %s", found.wrong);
+    return found.wrong == nullptr || fail(l, "the ID token is refused: %s", found.wrong);
 }

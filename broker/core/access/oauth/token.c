@@ -18,10 +18,10 @@ struct parts {
 
 static bool split(struct slice token, struct parts *p)
 {
-    const uint8_t *first = token.size > 0 ? memchr(token.data, '.', token.size) : NULL;
+    const uint8_t *first = token.size > 0 ? memchr(token.data, '.', token.size) : nullptr;
     const uint8_t *end = token.data + token.size;
-    const uint8_t *second = first ? memchr(first + 1, '.', (size_t)(end - first - 1)) : NULL;
-    if (second == NULL || memchr(second + 1, '.', (size_t)(end - second - 1)) != NULL)
+    const uint8_t *second = first ? memchr(first + 1, '.', (size_t)(end - first - 1)) : nullptr;
+    if (second == nullptr || memchr(second + 1, '.', (size_t)(end - second - 1)) != nullptr)
         return false;
     p->header = slice_of(token.data, (size_t)(first - token.data));
     p->body = slice_of(first + 1, (size_t)(second - first - 1));
@@ -34,18 +34,18 @@ static bool split(struct slice token, struct parts *p)
 static const struct json *map_read(struct arena *arena, struct slice text)
 {
     struct buffer bytes = {0};
-    const struct json *map = NULL;
+    const struct json *map = nullptr;
     if (base64_decode(text, &bytes))
         map = json_read(arena, arena_copy(arena, buffer_slice(&bytes)));
     buffer_deinit(&bytes);
-    return map != NULL && map->kind == JSON_MAP ? map : NULL;
+    return map != nullptr && map->kind == JSON_MAP ? map : nullptr;
 }
 
 /* Some providers have dots in the names of claims, so the whole name is tried first. */
 static const struct json *claim_find(const struct json *map, const char *name)
 {
     const struct json *value = json_get(map, name);
-    for (const struct json *one = map->first; value == NULL && one != NULL; one = one->next)
+    for (const struct json *one = map->first; value == nullptr && one != nullptr; one = one->next)
         if (one->kind == JSON_MAP && one->key.size < strlen(name) && name[one->key.size] == '.' &&
             slice_equal(one->key, slice_of(name, one->key.size)))
             value = claim_find(one, name + one->key.size + 1);
@@ -55,17 +55,17 @@ static const struct json *claim_find(const struct json *map, const char *name)
 static struct slice text_claim(const struct json *map, const char *name)
 {
     const struct json *value = claim_find(map, name);
-    return value != NULL && value->kind == JSON_STRING ? value->text : SLICE_NULL;
+    return value != nullptr && value->kind == JSON_STRING ? value->text : SLICE_NULL;
 }
 
 /* Times may have a fraction. Returns -1 if there is none. */
 static int64_t time_claim(const struct json *map, const char *name)
 {
     const struct json *value = json_get(map, name);
-    if (value == NULL || value->kind != JSON_NUMBER)
+    if (value == nullptr || value->kind != JSON_NUMBER)
         return -1;
     char *text = slice_to_text(value->text);
-    double seconds = strtod(text, NULL);
+    double seconds = strtod(text, nullptr);
     free(text);
     return seconds >= 0 && seconds < TIME_MAX_S ? (int64_t)floor(seconds) : -1;
 }
@@ -73,9 +73,9 @@ static int64_t time_claim(const struct json *map, const char *name)
 static bool is_for_us(const struct json *body, const char *name, const char *audience)
 {
     const struct json *claim = claim_find(body, name);
-    if (claim == NULL || claim->kind != JSON_LIST)
+    if (claim == nullptr || claim->kind != JSON_LIST)
         return names_have(slice_from_text(audience), text_claim(body, name));
-    for (const struct json *item = claim->first; item != NULL; item = item->next)
+    for (const struct json *item = claim->first; item != nullptr; item = item->next)
         if (item->kind == JSON_STRING && names_have(slice_from_text(audience), item->text))
             return true;
     return false;
@@ -99,62 +99,62 @@ static const char *times_check(const struct token_rules *rules, const struct jso
     *end_s = time_claim(body, "exp");
     if (*end_s < 0 || made_s < 0)
         return "the token has no exp or no iat";
-    if (from_s < 0 && json_get(body, "nbf") != NULL && json_get(body, "nbf")->kind != JSON_NULL)
+    if (from_s < 0 && json_get(body, "nbf") != nullptr && json_get(body, "nbf")->kind != JSON_NULL)
         return "the token's nbf is not a time";
     if (now_s >= *end_s + rules->skew_s)
         return "the token has expired";
     if (made_s > now_s + rules->skew_s || from_s > now_s + rules->skew_s)
         return "the token is not valid yet";
-    return NULL;
+    return nullptr;
 }
 
 /* Entra ID leaves the claim out if a user has too many groups, and says so. */
 static bool leaves_groups_out(const struct json *body, const char *name)
 {
     const struct json *elsewhere = json_get(body, "_claim_names");
-    return (elsewhere != NULL && elsewhere->kind == JSON_MAP &&
-            json_get(elsewhere, name) != NULL) ||
-           (strcmp(name, "groups") == 0 && json_get(body, "hasgroups") != NULL);
+    return (elsewhere != nullptr && elsewhere->kind == JSON_MAP &&
+            json_get(elsewhere, name) != nullptr) ||
+           (strcmp(name, "groups") == 0 && json_get(body, "hasgroups") != nullptr);
 }
 
 /* A group that is not understood is not skipped, because an ACL may deny it something. */
 static const char *groups_read(const struct json *body, const char *name, struct buffer *out)
 {
     const struct json *claim = claim_find(body, name);
-    if (claim == NULL || claim->kind == JSON_NULL)
+    if (claim == nullptr || claim->kind == JSON_NULL)
         return leaves_groups_out(body, name) ? "the user has more groups than the token lists"
-                                             : NULL;
+                                             : nullptr;
     bool several = claim->kind == JSON_LIST;
-    for (const struct json *one = several ? claim->first : claim; one != NULL;
-         one = several ? one->next : NULL) {
+    for (const struct json *one = several ? claim->first : claim; one != nullptr;
+         one = several ? one->next : nullptr) {
         if (one->kind != JSON_STRING || !is_name(one->text))
             return "the token's groups are not names";
         buffer_printf(out, "Group:" SLICE_FMT, SLICE_ARG(one->text));
         buffer_append(out, "", 1);
     }
-    return NULL;
+    return nullptr;
 }
 
 static const char *body_check(const struct token_rules *rules, const struct json *body,
                               int64_t now_s, struct token_result *result, struct buffer *user)
 {
     const char *wrong = times_check(rules, body, now_s, &result->end_s);
-    const char *audience = rules->audience_claim != NULL ? rules->audience_claim : "aud";
+    const char *audience = rules->audience_claim != nullptr ? rules->audience_claim : "aud";
     struct slice name = text_claim(body, rules->user);
-    if (wrong != NULL)
+    if (wrong != nullptr)
         return wrong;
-    if (rules->issuer != NULL && !slice_equals_text(text_claim(body, "iss"), rules->issuer))
+    if (rules->issuer != nullptr && !slice_equals_text(text_claim(body, "iss"), rules->issuer))
         return "the token is from another issuer";
-    if (rules->audience != NULL && !is_for_us(body, audience, rules->audience))
+    if (rules->audience != nullptr && !is_for_us(body, audience, rules->audience))
         return "the token is for another audience";
-    if (rules->nonce != NULL && !slice_equals_text(text_claim(body, "nonce"), rules->nonce))
+    if (rules->nonce != nullptr && !slice_equals_text(text_claim(body, "nonce"), rules->nonce))
         return "the token is for another login";
     if (!is_name(name))
         return "the token has no user";
-    wrong = rules->groups != NULL ? groups_read(body, rules->groups, &result->groups) : NULL;
+    wrong = rules->groups != nullptr ? groups_read(body, rules->groups, &result->groups) : nullptr;
     if (result->groups.size > 0 && name.size + result->groups.size > TOKEN_NAMES_BYTES_MAX)
         wrong = "the token has too many groups";
-    if (wrong != NULL)
+    if (wrong != nullptr)
         buffer_deinit(&result->groups);
     else
         buffer_append_slice(user, name);
@@ -186,11 +186,11 @@ struct token_result token_check(const struct token_rules *rules, const struct to
     struct arena arena;
     struct parts p;
     arena_init(&arena, 0);
-    const struct json *header = split(token, &p) ? map_read(&arena, p.header) : NULL;
+    const struct json *header = split(token, &p) ? map_read(&arena, p.header) : nullptr;
     /* A token with critical extensions is refused, because none is supported. */
-    bool extended = header != NULL && json_get(header, "crit") != NULL;
-    const struct json *body = header != NULL && !extended ? map_read(&arena, p.body) : NULL;
-    if (body != NULL && base64_decode(p.signature, &signature)) {
+    bool extended = header != nullptr && json_get(header, "crit") != nullptr;
+    const struct json *body = header != nullptr && !extended ? map_read(&arena, p.body) : nullptr;
+    if (body != nullptr && base64_decode(p.signature, &signature)) {
         enum token_signed by =
             token_keys_check(keys, text_claim(header, "alg"), text_claim(header, "kid"),
                              p.signed_text, buffer_slice(&signature));

@@ -46,17 +46,17 @@ static const struct algorithm {
 static struct slice text_of(const struct json *map, const char *name)
 {
     const struct json *value = json_get(map, name);
-    return value != NULL && value->kind == JSON_STRING ? value->text : SLICE_NULL;
+    return value != nullptr && value->kind == JSON_STRING ? value->text : SLICE_NULL;
 }
 
 static EVP_PKEY *make(const char *type, OSSL_PARAM_BLD *parts)
 {
-    EVP_PKEY *key = NULL;
+    EVP_PKEY *key = nullptr;
     OSSL_PARAM *params = OSSL_PARAM_BLD_to_param(parts);
-    EVP_PKEY_CTX *maker = EVP_PKEY_CTX_new_from_name(NULL, type, NULL);
-    if (params == NULL || maker == NULL || EVP_PKEY_fromdata_init(maker) != 1 ||
+    EVP_PKEY_CTX *maker = EVP_PKEY_CTX_new_from_name(nullptr, type, nullptr);
+    if (params == nullptr || maker == nullptr || EVP_PKEY_fromdata_init(maker) != 1 ||
         EVP_PKEY_fromdata(maker, &key, EVP_PKEY_PUBLIC_KEY, params) != 1)
-        key = NULL;
+        key = nullptr;
     EVP_PKEY_CTX_free(maker);
     OSSL_PARAM_free(params);
     return key;
@@ -65,13 +65,13 @@ static EVP_PKEY *make(const char *type, OSSL_PARAM_BLD *parts)
 static EVP_PKEY *rsa_make(const struct json *map)
 {
     struct buffer n = {0}, e = {0};
-    EVP_PKEY *key = NULL;
+    EVP_PKEY *key = nullptr;
     if (base64_decode(text_of(map, "n"), &n) && base64_decode(text_of(map, "e"), &e) &&
         n.size > 0 && e.size > 0) {
-        BIGNUM *modulus = BN_bin2bn(n.data, (int)n.size, NULL);
-        BIGNUM *exponent = BN_bin2bn(e.data, (int)e.size, NULL);
+        BIGNUM *modulus = BN_bin2bn(n.data, (int)n.size, nullptr);
+        BIGNUM *exponent = BN_bin2bn(e.data, (int)e.size, nullptr);
         OSSL_PARAM_BLD *parts = OSSL_PARAM_BLD_new();
-        if (modulus != NULL && exponent != NULL && parts != NULL &&
+        if (modulus != nullptr && exponent != nullptr && parts != nullptr &&
             OSSL_PARAM_BLD_push_BN(parts, OSSL_PKEY_PARAM_RSA_N, modulus) == 1 &&
             OSSL_PARAM_BLD_push_BN(parts, OSSL_PKEY_PARAM_RSA_E, exponent) == 1)
             key = make("RSA", parts);
@@ -81,23 +81,23 @@ static EVP_PKEY *rsa_make(const struct json *map)
     }
     buffer_deinit(&n);
     buffer_deinit(&e);
-    if (key != NULL && EVP_PKEY_get_bits(key) >= RSA_BITS_MIN)
+    if (key != nullptr && EVP_PKEY_get_bits(key) >= RSA_BITS_MIN)
         return key;
     EVP_PKEY_free(key);
-    return NULL;
+    return nullptr;
 }
 
 static EVP_PKEY *curve_make(const struct json *map, const char *curve, size_t size)
 {
     struct buffer x = {0}, y = {0}, point = {0};
-    EVP_PKEY *key = NULL;
+    EVP_PKEY *key = nullptr;
     if (base64_decode(text_of(map, "x"), &x) && base64_decode(text_of(map, "y"), &y) &&
         x.size == size && y.size == size) {
         buffer_append(&point, "\x04", 1);
         buffer_append_slice(&point, buffer_slice(&x));
         buffer_append_slice(&point, buffer_slice(&y));
         OSSL_PARAM_BLD *parts = OSSL_PARAM_BLD_new();
-        CHECK(parts != NULL &&
+        CHECK(parts != nullptr &&
               OSSL_PARAM_BLD_push_utf8_string(parts, OSSL_PKEY_PARAM_GROUP_NAME, curve, 0) == 1 &&
               OSSL_PARAM_BLD_push_octet_string(parts, OSSL_PKEY_PARAM_PUB_KEY, point.data,
                                                point.size) == 1);
@@ -128,7 +128,7 @@ static void key_add(struct token_keys *keys, const struct json *map)
         k.key = curve_make(map, "P-384", 48);
     }
     ERR_clear_error();
-    if (k.key == NULL)
+    if (k.key == nullptr)
         return;
     k.id = slice_to_text(text_of(map, "kid"));
     k.algorithm = slice_to_text(text_of(map, "alg"));
@@ -141,21 +141,22 @@ struct token_keys *token_keys_read(struct slice text)
     arena_init(&arena, 0);
     struct token_keys *keys = mem_zalloc(sizeof(*keys));
     const struct json *set = json_read(&arena, text);
-    const struct json *list = set != NULL && set->kind == JSON_MAP ? json_get(set, "keys") : NULL;
-    const struct json *item = list != NULL && list->kind == JSON_LIST ? list->first : NULL;
-    for (; item != NULL && keys->items.count < KEYS_MAX; item = item->next)
+    const struct json *list =
+        set != nullptr && set->kind == JSON_MAP ? json_get(set, "keys") : nullptr;
+    const struct json *item = list != nullptr && list->kind == JSON_LIST ? list->first : nullptr;
+    for (; item != nullptr && keys->items.count < KEYS_MAX; item = item->next)
         if (item->kind == JSON_MAP)
             key_add(keys, item);
     arena_deinit(&arena);
     if (keys->items.count > 0)
         return keys;
     token_keys_free(keys);
-    return NULL;
+    return nullptr;
 }
 
 void token_keys_free(struct token_keys *keys)
 {
-    if (keys == NULL)
+    if (keys == nullptr)
         return;
     FOR_EACH (k, keys->items.items, keys->items.count) {
         free(k->id);
@@ -173,8 +174,9 @@ static int curve_signature(struct slice plain, unsigned char **der)
 {
     int half = (int)plain.size / 2;
     ECDSA_SIG *pair = ECDSA_SIG_new();
-    BIGNUM *r = BN_bin2bn(plain.data, half, NULL), *s = BN_bin2bn(plain.data + half, half, NULL);
-    CHECK(pair != NULL && r != NULL && s != NULL && ECDSA_SIG_set0(pair, r, s) == 1);
+    BIGNUM *r = BN_bin2bn(plain.data, half, nullptr),
+           *s = BN_bin2bn(plain.data + half, half, nullptr);
+    CHECK(pair != nullptr && r != nullptr && s != nullptr && ECDSA_SIG_set0(pair, r, s) == 1);
     int size = i2d_ECDSA_SIG(pair, der);
     ECDSA_SIG_free(pair);
     return size;
@@ -183,7 +185,7 @@ static int curve_signature(struct slice plain, unsigned char **der)
 static bool is_signed(const struct algorithm *a, EVP_PKEY *key, struct slice text,
                       struct slice signature)
 {
-    unsigned char *der = NULL;
+    unsigned char *der = nullptr;
     if (a->kind != KIND_RSA) {
         if (signature.size != (a->kind == KIND_P256 ? 64 : 96))
             return false;
@@ -192,9 +194,9 @@ static bool is_signed(const struct algorithm *a, EVP_PKEY *key, struct slice tex
     }
     EVP_PKEY_CTX *rsa;
     EVP_MD_CTX *context = EVP_MD_CTX_new();
-    CHECK(context != NULL);
+    CHECK(context != nullptr);
     bool good =
-        EVP_DigestVerifyInit(context, &rsa, a->hash(), NULL, key) == 1 &&
+        EVP_DigestVerifyInit(context, &rsa, a->hash(), nullptr, key) == 1 &&
         (!a->pss || (EVP_PKEY_CTX_set_rsa_padding(rsa, RSA_PKCS1_PSS_PADDING) == 1 &&
                      EVP_PKEY_CTX_set_rsa_pss_saltlen(rsa, RSA_PSS_SALTLEN_DIGEST) == 1)) &&
         EVP_DigestVerify(context, signature.data, signature.size, text.data, text.size) == 1;
@@ -207,25 +209,26 @@ static bool is_signed(const struct algorithm *a, EVP_PKEY *key, struct slice tex
 static const struct token_key *find(const struct token_keys *keys, struct slice id)
 {
     if (slice_is_null(id))
-        return keys->items.count == 1 ? &keys->items.items[0] : NULL;
+        return keys->items.count == 1 ? &keys->items.items[0] : nullptr;
     FOR_EACH (k, keys->items.items, keys->items.count)
-        if (k->id != NULL && slice_equals_text(id, k->id))
+        if (k->id != nullptr && slice_equals_text(id, k->id))
             return k;
-    return NULL;
+    return nullptr;
 }
 
 enum token_signed token_keys_check(const struct token_keys *keys, struct slice algorithm,
                                    struct slice id, struct slice text, struct slice signature)
 {
-    const struct algorithm *a = NULL;
-    for (size_t i = 0; i < ARRAY_COUNT(ALGORITHMS) && a == NULL; i++)
+    const struct algorithm *a = nullptr;
+    for (size_t i = 0; i < ARRAY_COUNT(ALGORITHMS) && a == nullptr; i++)
         if (slice_equals_text(algorithm, ALGORITHMS[i].name))
             a = &ALGORITHMS[i];
-    if (a == NULL)
+    if (a == nullptr)
         return TOKEN_UNSUPPORTED;
     const struct token_key *k = find(keys, id);
-    if (k == NULL)
+    if (k == nullptr)
         return TOKEN_KEY_UNKNOWN;
-    bool fits = k->kind == a->kind && (k->algorithm == NULL || strcmp(k->algorithm, a->name) == 0);
+    bool fits =
+        k->kind == a->kind && (k->algorithm == nullptr || strcmp(k->algorithm, a->name) == 0);
     return fits && is_signed(a, k->key, text, signature) ? TOKEN_SIGNED : TOKEN_FORGED;
 }

@@ -34,11 +34,11 @@ static struct token_keys *keys_read(struct slice bytes, const char **error)
     struct buffer text;
     struct arena arena;
     *error = text_decode(bytes, &text);
-    struct token_keys *keys = *error == NULL ? token_keys_read(buffer_slice(&text)) : NULL;
+    struct token_keys *keys = *error == nullptr ? token_keys_read(buffer_slice(&text)) : nullptr;
     arena_init(&arena, 0);
-    if (keys == NULL && *error == NULL)
-        *error = text_json(&arena, buffer_slice(&text), &(const struct json *){NULL});
-    if (keys == NULL && *error == NULL)
+    if (keys == nullptr && *error == nullptr)
+        *error = text_json(&arena, buffer_slice(&text), &(const struct json *){nullptr});
+    if (keys == nullptr && *error == nullptr)
         *error = "there is no key for signatures in it";
     arena_deinit(&arena);
     buffer_deinit(&text);
@@ -47,14 +47,15 @@ static struct token_keys *keys_read(struct slice bytes, const char **error)
 
 static bool keys_take(struct token_source *s, struct slice text, const char *error) HOLDS(s->lock)
 {
-    struct token_keys *keys = error == NULL ? keys_read(text, &error) : NULL;
-    if (keys == NULL) {
+    struct token_keys *keys = error == nullptr ? keys_read(text, &error) : nullptr;
+    if (keys == nullptr) {
         LOG_ERROR("cannot get the keys that sign tokens", "from=%s error=\"%s\" then=\"%s\"",
                   s->url, error,
-                  s->keys != NULL ? "the previous keys stay in use" : "nobody can log in by token");
+                  s->keys != nullptr ? "the previous keys stay in use"
+                                     : "nobody can log in by token");
         return false;
     }
-    if (s->keys == NULL)
+    if (s->keys == nullptr)
         LOG_INFO("keys that sign tokens are in force", "from=%s", s->url);
     token_keys_free(s->keys);
     s->keys = keys;
@@ -70,7 +71,7 @@ static void file_read(struct token_source *s) HOLDS(s->lock)
     bool there = stat(s->path, &now) == 0;
     bool same =
         now.st_mtim.tv_sec == s->changed.tv_sec && now.st_mtim.tv_nsec == s->changed.tv_nsec;
-    if (s->keys != NULL && (!there || same))
+    if (s->keys != nullptr && (!there || same))
         return;
     const char *error = text_file_bytes(s->path, &text);
     s->changed = now.st_mtim; /* a file that makes no sense is read once */
@@ -85,7 +86,7 @@ static bool fetch(struct token_source *s)
     struct buffer text = {0};
     char why[HTTPS_ERROR_MAX];
     struct https_request request = {.url = s->url};
-    const char *error = https_ask(s->https, &request, &text, why) ? NULL : why;
+    const char *error = https_ask(s->https, &request, &text, why) ? nullptr : why;
     mutex_lock(&s->lock);
     bool good = keys_take(s, buffer_slice(&text), error);
     s->fetched_ms = clock_monotonic_ms();
@@ -123,7 +124,7 @@ static const char *path_of(const char *url)
 {
     static const char SCHEME[] = "file:";
     if (strncmp(url, SCHEME, sizeof(SCHEME) - 1) != 0)
-        return NULL;
+        return nullptr;
     const char *path = url + sizeof(SCHEME) - 1;
     return strncmp(path, "//", 2) == 0 ? path + 2 : path;
 }
@@ -145,10 +146,10 @@ struct token_source *token_source_new(const char *url, int64_t refresh_ms,
     mutex_init(&s->lock);
     rest_init(&s->rest);
     bool good = true;
-    if (s->path != NULL) {
+    if (s->path != nullptr) {
         mutex_lock(&s->lock);
         file_read(s);
-        good = s->keys != NULL;
+        good = s->keys != nullptr;
         mutex_unlock(&s->lock);
     } else if (token_source_is_remote(url)) {
         CHECK(thread_start(&s->thread, &BACKGROUND, "tokens", fetch_loop, s) == 0);
@@ -159,16 +160,16 @@ struct token_source *token_source_new(const char *url, int64_t refresh_ms,
     if (good)
         return s;
     token_source_free(s);
-    return NULL;
+    return nullptr;
 }
 
 void token_source_free(struct token_source *s)
 {
-    if (s == NULL)
+    if (s == nullptr)
         return;
-    if (s->path == NULL) {
+    if (s->path == nullptr) {
         rest_end(&s->rest);
-        pthread_join(s->thread, NULL);
+        pthread_join(s->thread, nullptr);
     }
     token_keys_free(s->keys);
     rest_deinit(&s->rest);
@@ -183,11 +184,11 @@ enum token_checked token_source_check(struct token_source *s, const struct token
 {
     enum token_checked checked = TOKEN_NO_KEYS;
     mutex_lock(&s->lock);
-    if (s->path != NULL)
+    if (s->path != nullptr)
         file_read(s);
-    if (s->keys != NULL) {
+    if (s->keys != nullptr) {
         *out = token_check(rules, s->keys, token, clock_wall_ms() / 1000, user);
-        bool again = out->key_unknown && s->path == NULL && fetch_newer(s);
+        bool again = out->key_unknown && s->path == nullptr && fetch_newer(s);
         checked = again ? TOKEN_ASK_AGAIN : TOKEN_CHECKED;
     }
     mutex_unlock(&s->lock);

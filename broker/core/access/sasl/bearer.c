@@ -9,8 +9,8 @@
 /* Takes everything before this byte, and the byte. */
 static bool take(struct slice *rest, char end, struct slice *out)
 {
-    const uint8_t *at = rest->size > 0 ? memchr(rest->data, end, rest->size) : NULL;
-    if (at == NULL)
+    const uint8_t *at = rest->size > 0 ? memchr(rest->data, end, rest->size) : nullptr;
+    if (at == nullptr)
         return false;
     *out = slice_of(rest->data, (size_t)(at - rest->data));
     *rest = slice_of(at + 1, rest->size - out->size - 1);

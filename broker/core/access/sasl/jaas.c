@@ -34,7 +34,7 @@ static void blanks_skip(struct reader *r)
             r->at += strcspn(r->at, "\r\n");
         } else if (strncmp(r->at, "/*", 2) == 0) {
             const char *end = strstr(r->at + 2, "*/");
-            r->at = end != NULL ? end + 2 : r->at + strlen(r->at);
+            r->at = end != nullptr ? end + 2 : r->at + strlen(r->at);
         } else {
             return;
         }
@@ -53,7 +53,7 @@ static char escape_read(struct reader *r)
     }
     char c = *r->at++;
     const char *letter = strchr(LETTERS, c);
-    return letter != NULL ? MEANINGS[letter - LETTERS] : c;
+    return letter != nullptr ? MEANINGS[letter - LETTERS] : c;
 }
 
 static enum token quoted_read(struct reader *r)
@@ -129,7 +129,7 @@ static const char *entry_read(struct jaas *j, struct reader *r)
     if (token != TOKEN_SEMICOLON)
         return token == TOKEN_END ? "the semicolon at its end is missing"
                                   : "something in it needs quotes";
-    return NULL;
+    return nullptr;
 }
 
 const char *jaas_read(struct jaas *j, const char *text)
@@ -137,7 +137,7 @@ const char *jaas_read(struct jaas *j, const char *text)
     struct reader r = {.at = text};
     *j = (struct jaas){0};
     const char *error = entry_read(j, &r);
-    if (error == NULL && next(&r) != TOKEN_END)
+    if (error == nullptr && next(&r) != TOKEN_END)
         error = "there is something after the semicolon";
     OPENSSL_cleanse(r.word.data, r.word.capacity);
     buffer_deinit(&r.word);
@@ -155,29 +155,29 @@ static bool sign_take(struct reader *r, char sign)
 /* Reads `{ entries };`. `module` is NULL if the section is not the wanted one. */
 static const char *section_read(struct jaas *j, struct reader *r, const char *module)
 {
-    const char *error = sign_take(r, '{') ? NULL : "a { is missing after the name of a section";
-    while (error == NULL && !sign_take(r, '}')) {
+    const char *error = sign_take(r, '{') ? nullptr : "a { is missing after the name of a section";
+    while (error == nullptr && !sign_take(r, '}')) {
         struct jaas entry = {0};
         error = *r->at != '\0' ? entry_read(&entry, r) : "a section has no } at its end";
-        if (error == NULL && module != NULL && j->module == NULL &&
+        if (error == nullptr && module != nullptr && j->module == nullptr &&
             strcmp(entry.module, module) == 0)
             *j = entry;
         else
             jaas_deinit(&entry);
     }
-    return error != NULL || sign_take(r, ';') ? error : "the semicolon after a } is missing";
+    return error != nullptr || sign_take(r, ';') ? error : "the semicolon after a } is missing";
 }
 
 const char *jaas_read_section(struct jaas *j, const char *text, const char *section,
                               const char *module)
 {
     struct reader r = {.at = text, .in_file = true};
-    const char *error = NULL;
+    const char *error = nullptr;
     enum token token;
     *j = (struct jaas){0};
-    while (error == NULL && (token = next(&r)) != TOKEN_END) {
+    while (error == nullptr && (token = next(&r)) != TOKEN_END) {
         bool wanted = slice_equals_text(buffer_slice(&r.word), section);
-        error = token == TOKEN_WORD ? section_read(j, &r, wanted ? module : NULL)
+        error = token == TOKEN_WORD ? section_read(j, &r, wanted ? module : nullptr)
                                     : "a section does not begin with its name";
     }
     OPENSSL_cleanse(r.word.data, r.word.capacity);

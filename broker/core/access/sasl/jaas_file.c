@@ -13,7 +13,7 @@ char *jaas_file_path(void)
     struct slice path = SLICE_NULL;
     FOR_EACH (variable, VARIABLES, ARRAY_COUNT(VARIABLES)) {
         const char *at = getenv(*variable);
-        while (at != NULL && (at = strstr(at, OPTION)) != NULL) {
+        while (at != nullptr && (at = strstr(at, OPTION)) != nullptr) {
             at += sizeof(OPTION) - 1;
             at += strspn(at, "=\"'"); /* a second = tells Java to read no other file */
             at += strncmp(at, "file:", 5) == 0 ? 5 : 0;
@@ -29,7 +29,7 @@ const char *jaas_file_read(struct jaas *j, const char *path, const char *section
     struct buffer text;
     *j = (struct jaas){0};
     const char *error = text_file_read(path, &text);
-    if (error == NULL)
+    if (error == nullptr)
         error = jaas_read_section(j, (const char *)text.data, section, module);
     text_wipe(&text);
     return error;

@@ -100,7 +100,7 @@ static bool keys_acquire(struct kerberos *k, const char *keytab, const char *pri
         major = k->library.gss_import_name(&minor, &text, &name_type, &name);
     if (major == GSS_S_COMPLETE)
         major = k->library.gss_acquire_cred_from(&minor, name, GSS_C_INDEFINITE, &mechanisms,
-                                                 GSS_C_ACCEPT, &store, &k->keys, NULL, NULL);
+                                                 GSS_C_ACCEPT, &store, &k->keys, nullptr, nullptr);
     if (major != GSS_S_COMPLETE)
         status_text(&k->library, major, minor, reason);
     k->library.gss_release_name(&minor, &name);
@@ -109,15 +109,15 @@ static bool keys_acquire(struct kerberos *k, const char *keytab, const char *pri
 
 static char *realm_find(const struct gssapi *library, const char *principal)
 {
-    krb5_context context = NULL;
-    char *found = NULL;
+    krb5_context context = nullptr;
+    char *found = nullptr;
     const char *at = strrchr(principal, '@');
     bool known = library->krb5_init_context(&context) == 0 &&
                  library->krb5_get_default_realm(context, &found) == 0;
-    char *realm = mem_strdup(known ? found : at != NULL ? at + 1 : "");
+    char *realm = mem_strdup(known ? found : at != nullptr ? at + 1 : "");
     if (known)
         library->krb5_free_default_realm(context, found);
-    if (context != NULL)
+    if (context != nullptr)
         library->krb5_free_context(context);
     return realm;
 }
@@ -131,14 +131,14 @@ struct kerberos *kerberos_new(const char *keytab, const char *principal,
     k->replays = memfd_create("kerberos", MFD_CLOEXEC);
     const char *error =
         k->replays < 0 ? strerror(errno) : library_load(LIBRARY, functions, ARRAY_COUNT(functions));
-    if (error != NULL)
+    if (error != nullptr)
         snprintf(reason, KERBEROS_REASON_MAX,
                  "MIT's Kerberos library cannot be loaded: %.150s; apt install libgssapi-krb5-2, "
                  "or dnf install krb5-libs",
                  error);
-    if (error != NULL || !keys_acquire(k, keytab, principal, reason)) {
+    if (error != nullptr || !keys_acquire(k, keytab, principal, reason)) {
         kerberos_free(k);
-        return NULL;
+        return nullptr;
     }
     k->realm = realm_find(library, principal);
     return k;
@@ -147,7 +147,7 @@ struct kerberos *kerberos_new(const char *keytab, const char *principal,
 void kerberos_free(struct kerberos *k)
 {
     OM_uint32 ignored;
-    if (k == NULL)
+    if (k == nullptr)
         return;
     if (k->keys != GSS_C_NO_CREDENTIAL)
         k->library.gss_release_cred(&ignored, &k->keys);
@@ -182,7 +182,7 @@ static enum kerberos_progress offer(struct kerberos_login *l, struct buffer *ans
     gss_buffer_desc in = buffer_of(slice_of(OFFER, sizeof(OFFER))), out = {0};
     OM_uint32 minor;
     OM_uint32 major =
-        l->library->gss_wrap(&minor, l->context, 0, GSS_C_QOP_DEFAULT, &in, NULL, &out);
+        l->library->gss_wrap(&minor, l->context, 0, GSS_C_QOP_DEFAULT, &in, nullptr, &out);
     buffer_move(l->library, &out, answer);
     l->step = STEP_OFFERED;
     return major == GSS_S_COMPLETE ? KERBEROS_MORE : fail_by(l, major, minor);
@@ -194,12 +194,12 @@ static enum kerberos_progress ticket_take(struct kerberos_login *l, struct slice
     gss_buffer_desc in = buffer_of(message), out = {0}, text = {0};
     gss_name_t name = GSS_C_NO_NAME;
     OM_uint32 minor, ignored, flags = 0;
-    OM_uint32 major = l->library->gss_accept_sec_context(&minor, &l->context, l->kerberos->keys,
-                                                         &in, GSS_C_NO_CHANNEL_BINDINGS, &name,
-                                                         NULL, &out, &flags, &l->left_s, NULL);
+    OM_uint32 major = l->library->gss_accept_sec_context(
+        &minor, &l->context, l->kerberos->keys, &in, GSS_C_NO_CHANNEL_BINDINGS, &name, nullptr,
+        &out, &flags, &l->left_s, nullptr);
     bool proves = out.length > 0;
     if (major == GSS_S_COMPLETE)
-        major = l->library->gss_display_name(&minor, name, &text, NULL);
+        major = l->library->gss_display_name(&minor, name, &text, nullptr);
     enum kerberos_progress progress =
         major == GSS_S_COMPLETE ? KERBEROS_MORE : fail_by(l, major, minor);
     buffer_move(l->library, &text, &l->client);
@@ -218,7 +218,7 @@ static enum kerberos_progress choice_take(struct kerberos_login *l, struct slice
 {
     gss_buffer_desc in = buffer_of(message), out = {0};
     OM_uint32 minor, ignored;
-    OM_uint32 major = l->library->gss_unwrap(&minor, l->context, &in, &out, NULL, NULL);
+    OM_uint32 major = l->library->gss_unwrap(&minor, l->context, &in, &out, nullptr, nullptr);
     bool agrees = out.length >= 4 && *(const uint8_t *)out.value == NO_LAYER;
     l->library->gss_release_buffer(&ignored, &out);
     /* Some clients do not count their messages. The other bits only tell of that. */
@@ -250,7 +250,7 @@ struct kerberos_login *kerberos_login_new(const struct kerberos *k)
 void kerberos_login_free(struct kerberos_login *l)
 {
     OM_uint32 ignored;
-    if (l == NULL)
+    if (l == nullptr)
         return;
     if (l->context != GSS_C_NO_CONTEXT)
         l->library->gss_delete_sec_context(&ignored, &l->context, GSS_C_NO_BUFFER);

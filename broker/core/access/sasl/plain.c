@@ -5,12 +5,12 @@ bool plain_read(struct slice message, struct plain *out)
 {
     struct slice parts[3], rest = message;
     for (int i = 0; i < 3; i++) {
-        const uint8_t *end = rest.size > 0 ? memchr(rest.data, '\0', rest.size) : NULL;
-        if ((end != NULL) != (i < 2))
+        const uint8_t *end = rest.size > 0 ? memchr(rest.data, '\0', rest.size) : nullptr;
+        if ((end != nullptr) != (i < 2))
             return false;
-        size_t size = end != NULL ? (size_t)(end - rest.data) : rest.size;
+        size_t size = end != nullptr ? (size_t)(end - rest.data) : rest.size;
         parts[i] = slice_of(rest.data, size);
-        if (end != NULL)
+        if (end != nullptr)
             rest = slice_of(end + 1, rest.size - size - 1);
     }
     *out = (struct plain){parts[1], parts[2]};

@@ -38,13 +38,13 @@ struct provider *sasl_provider(const struct sasl *s)
 
 void sasl_add_sibling(struct sasl *s, const struct sasl *sibling)
 {
-    if (s != NULL && sibling != NULL)
+    if (s != nullptr && sibling != nullptr)
         vec_push(&s->siblings, sibling);
 }
 
 void sasl_free(struct sasl *s)
 {
-    if (s == NULL)
+    if (s == nullptr)
         return;
     FOR_EACH (user, s->users.items, s->users.count) {
         OPENSSL_cleanse(user->password, strlen(user->password));
@@ -82,7 +82,7 @@ struct sasl_exchange *sasl_exchange_new(struct sasl *s, struct slice mechanism, 
                                     .raw = raw};
         return x;
     }
-    return NULL;
+    return nullptr;
 }
 
 struct sasl_exchange *sasl_exchange_new_password(struct sasl *s)
@@ -94,14 +94,14 @@ struct sasl_exchange *sasl_exchange_new_password(struct sasl *s)
         *x = (struct sasl_exchange){.sasl = s, .mechanism = &sasl_plain};
         return x;
     }
-    return NULL;
+    return nullptr;
 }
 
 void sasl_exchange_free(struct sasl_exchange *x)
 {
-    if (x == NULL)
+    if (x == nullptr)
         return;
-    if (x->password.data != NULL)
+    if (x->password.data != nullptr)
         OPENSSL_cleanse(x->password.data, x->password.capacity);
     buffer_deinit(&x->password);
     buffer_deinit(&x->token);

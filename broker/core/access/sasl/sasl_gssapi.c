@@ -13,7 +13,7 @@ static enum sasl_progress take(struct sasl_exchange *x, const struct image *img,
 
 static enum sasl_progress work(struct sasl_exchange *x)
 {
-    if (x->kerberos == NULL)
+    if (x->kerberos == nullptr)
         x->kerberos = kerberos_login_new(x->sasl->kerberos);
     enum kerberos_progress progress =
         kerberos_login_take(x->kerberos, buffer_slice(&x->token), &x->answer);

@@ -65,7 +65,7 @@ static enum sasl_progress check(struct sasl_exchange *x, const struct bearer *b)
         x->reason = "the keys that sign tokens have not been fetched yet";
         return SASL_LATER;
     }
-    if (found.wrong != NULL)
+    if (found.wrong != nullptr)
         return refuse(x, found.wrong);
     x->groups = found.groups;
     if (b->authzid.size > 0 && !slice_equal(buffer_slice(&b->authzid), buffer_slice(&x->user)))
@@ -88,7 +88,7 @@ static enum sasl_progress work(struct sasl_exchange *x)
         return progress;
     OPENSSL_cleanse(x->token.data, x->token.size);
     image_unref(x->image);
-    x->image = NULL;
+    x->image = nullptr;
     return progress;
 }
 

@@ -23,7 +23,7 @@ static const struct sasl_user *configured(const struct sasl *s, struct slice nam
     FOR_EACH (user, s->users.items, s->users.count)
         if (slice_equals_text(name, user->name))
             return user;
-    return NULL;
+    return nullptr;
 }
 
 static bool fits(const struct sasl *s, const struct sasl_user *user, struct slice password)
@@ -40,7 +40,7 @@ static bool is_remembered(struct sasl *s, struct slice user, const uint8_t *hash
 {
     mutex_lock(&s->lock);
     const uint8_t *known = map_find(&s->remembered, user);
-    bool same = known != NULL && CRYPTO_memcmp(known, hash, SASL_KEY_SIZE) == 0;
+    bool same = known != nullptr && CRYPTO_memcmp(known, hash, SASL_KEY_SIZE) == 0;
     mutex_unlock(&s->lock);
     return same;
 }
@@ -95,9 +95,9 @@ static enum sasl_progress take(struct sasl_exchange *x, const struct image *img,
         return sasl_fail(x, "the message is not valid");
     buffer_append_slice(&x->user, p.user);
     const struct sasl_user *user = configured(x->sasl, p.user);
-    if (user != NULL && fits(x->sasl, user, p.password))
+    if (user != nullptr && fits(x->sasl, user, p.password))
         return SASL_DONE;
-    credential_take(x, img, user != NULL);
+    credential_take(x, img, user != nullptr);
     hash_password(x->sasl, stored_key(x), p.password, hash);
     if (x->scram.known && is_remembered(x->sasl, p.user, hash))
         return SASL_DONE;

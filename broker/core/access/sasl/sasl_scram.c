@@ -42,7 +42,7 @@ static enum sasl_progress token_end(struct sasl_exchange *x, const struct image 
     const struct image_token *token = image_find_token(img, buffer_slice(&x->scram.user));
     struct delegation_proof proof = proof_of(x);
     int64_t now_ms = clock_wall_ms();
-    if (token == NULL)
+    if (token == nullptr)
         return sasl_fail(x, "there is no such delegation token");
     if (!delegation_proves(&proof, token))
         return sasl_fail(x, "the token was created with another delegation.token.secret.key");

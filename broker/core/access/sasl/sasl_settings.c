@@ -35,7 +35,7 @@ static int refuse(const struct reading *r, enum config_key key, const char *reas
                   const char *right)
 {
     char prefix[64] = "";
-    if (r->mechanism != NULL)
+    if (r->mechanism != nullptr)
         snprintf(prefix, sizeof(prefix), "%s.", r->mechanism->name);
     for (char *c = prefix; *c != '\0'; c++)
         *c = (char)(*c >= 'A' && *c <= 'Z' ? *c - 'A' + 'a' : *c);
@@ -55,13 +55,13 @@ static bool shows_passwords(const struct reading *r)
 static const char *own_text(const struct reading *r, enum config_key key)
 {
     const char *text = config_mechanism_text(r->config, r->listener->name, r->mechanism->name, key);
-    return text != NULL && *text != '\0' ? text : NULL;
+    return text != nullptr && *text != '\0' ? text : nullptr;
 }
 
 /* The last one counts. Returns NULL if there is none. */
 static const char *option_of(const struct jaas *j, const char *key)
 {
-    const char *value = NULL;
+    const char *value = nullptr;
     FOR_EACH (option, j->options.items, j->options.count)
         value = strcmp(option->key, key) == 0 ? option->value : value;
     return value;
@@ -82,16 +82,16 @@ static int kerberos_read(struct reading *r, const struct jaas *j)
 {
     const char *keytab = option_of(j, "keyTab"), *principal = option_of(j, "principal");
     char reason[KERBEROS_REASON_MAX];
-    if (keytab == NULL || principal == NULL)
+    if (keytab == nullptr || principal == nullptr)
         return 0;
     r->sasl->kerberos_rules = principal_rules_new_kerberos(own_text(r, CONFIG_KERBEROS_RULES));
-    if (r->sasl->kerberos_rules == NULL)
+    if (r->sasl->kerberos_rules == nullptr)
         return refuse(r, CONFIG_KERBEROS_RULES, "a rule is not valid",
                       "RULE:[1:$1@$0](.*@REALM)s/@.*//, DEFAULT, with commas between several");
     /* Java takes a URL, too. */
     keytab += strncmp(keytab, "file://", 7) == 0 ? 7 : strncmp(keytab, "file:", 5) == 0 ? 5 : 0;
     r->sasl->kerberos = kerberos_new(keytab, principal, reason);
-    if (r->sasl->kerberos == NULL)
+    if (r->sasl->kerberos == nullptr)
         return kerberos_refuse(r, reason);
     LOG_INFO("clients can log in by Kerberos", "listener=%s principal=%s default_realm=%s",
              r->listener->name, principal, kerberos_realm(r->sasl->kerberos));
@@ -110,9 +110,10 @@ static int https_start(struct reading *r, const struct jaas *j)
                                           option_of(j, "ssl.truststore.password"),
                                       .trusted = option_of(j, "ssl.truststore.certificates")};
     char error[HTTPS_ERROR_MAX];
-    bool needed = (keys != NULL && token_source_is_remote(keys)) ||
-                  config_text(r->config, CONFIG_OIDC_CLIENT) != NULL;
-    if (!needed || r->sasl->https != NULL || (r->sasl->https = https_new(&settings, error)) != NULL)
+    bool needed = (keys != nullptr && token_source_is_remote(keys)) ||
+                  config_text(r->config, CONFIG_OIDC_CLIENT) != nullptr;
+    if (!needed || r->sasl->https != nullptr ||
+        (r->sasl->https = https_new(&settings, error)) != nullptr)
         return 0;
     return refuse(r, CONFIG_TOKEN_KEYS, error, WEB_INSTALL "; or keep the keys in a file");
 }
@@ -166,13 +167,13 @@ static int file_read(struct reading *r, const char *path)
     listener_lower(r, listener);
     snprintf(section, sizeof(section), "%s.KafkaServer", listener);
     const char *error = jaas_file_read(&j, path, section, r->mechanism->module);
-    if (error == NULL && j.module == NULL)
+    if (error == nullptr && j.module == nullptr)
         error = jaas_file_read(&j, path, "KafkaServer", r->mechanism->module);
-    if (error != NULL)
+    if (error != nullptr)
         LOG_ERROR("cannot read the JAAS file",
                   "file=%s error=\"%s\" right=\"KafkaServer { %s required %s; };\"", path, error,
                   r->mechanism->module, "user_NAME=\"PASSWORD\"");
-    int rc = error != NULL ? -EINVAL : j.module != NULL ? jaas_take(r, &j) : 0;
+    int rc = error != nullptr ? -EINVAL : j.module != nullptr ? jaas_take(r, &j) : 0;
     jaas_deinit(&j);
     return rc;
 }
@@ -181,8 +182,8 @@ static int file_read(struct reading *r, const char *path)
 static bool is_stray(const struct config *c, const struct config_given *g)
 {
     struct config_override o;
-    if (strstr(g->name, "sasl.jaas.config") == NULL || strstr(g->value, "user_") == NULL ||
-        strstr(g->value, sasl_plain.module) == NULL)
+    if (strstr(g->name, "sasl.jaas.config") == nullptr || strstr(g->value, "user_") == nullptr ||
+        strstr(g->value, sasl_plain.module) == nullptr)
         return false;
     if (!config_override_parse(g->name, &o) || strcmp(o.mechanism, "plain") != 0)
         return true;
@@ -200,7 +201,7 @@ static bool goes_without(const struct reading *r, const char *path)
     if (r->mechanism != &sasl_plain ||
         (access(path, R_OK) == 0 && stat(path, &found) == 0 && !S_ISDIR(found.st_mode)))
         return false;
-    return config_text(r->config, CONFIG_CREATE_USERS) != NULL ||
+    return config_text(r->config, CONFIG_CREATE_USERS) != nullptr ||
            (config_quorum_dir(r->config, quorum, sizeof(quorum)) == 0 && access(quorum, F_OK) == 0);
 }
 
@@ -208,10 +209,10 @@ static int file_read_if_named(struct reading *r)
 {
     char *path = jaas_file_path();
     int rc = 0;
-    if (path != NULL && goes_without(r, path))
+    if (path != nullptr && goes_without(r, path))
         LOG_WARN("the JAAS file in KAFKA_OPTS is not read",
                  "file=%s reason=\"it cannot be opened\" listener=%s", path, r->listener->name);
-    else if (path != NULL)
+    else if (path != nullptr)
         rc = file_read(r, path);
     free(path);
     return rc;
@@ -238,16 +239,16 @@ static int jaas_read_for(struct reading *r)
 {
     const char *text =
         config_override_text(r->config, r->listener->name, r->mechanism->name, CONFIG_SASL_JAAS);
-    if (text == NULL || *text == '\0')
+    if (text == nullptr || *text == '\0')
         return r->mechanism == &sasl_plain    ? other_users_read(r)
                : r->mechanism == &sasl_gssapi ? file_read_if_named(r)
                                               : 0;
     struct jaas j;
     const char *error = jaas_read(&j, text);
-    int rc = error == NULL ? jaas_take(r, &j)
-                           : refuse(r, CONFIG_SASL_JAAS, error,
-                                    "org.apache.kafka.common.security.plain.PlainLoginModule "
-                                    "required user_NAME=\"PASSWORD\";");
+    int rc = error == nullptr ? jaas_take(r, &j)
+                              : refuse(r, CONFIG_SASL_JAAS, error,
+                                       "org.apache.kafka.common.security.plain.PlainLoginModule "
+                                       "required user_NAME=\"PASSWORD\";");
     jaas_deinit(&j);
     return rc;
 }
@@ -270,7 +271,7 @@ static int64_t own_number(const struct reading *r, enum config_key key)
 static bool is_true(const struct reading *r, enum config_key key)
 {
     const char *own = own_text(r, key); /* only a listener's own value is a text */
-    return own != NULL ? strcmp(own, "true") == 0 : config_number(r->config, key) != 0;
+    return own != nullptr ? strcmp(own, "true") == 0 : config_number(r->config, key) != 0;
 }
 
 static int token_rules_read(struct reading *r)
@@ -283,17 +284,17 @@ static int token_rules_read(struct reading *r)
                                   .skew_s = own_number(r, CONFIG_TOKEN_SKEW_S),
                                   .groups = own_text(r, CONFIG_TOKEN_GROUPS),
                                   .audience_claim = own_text(r, CONFIG_TOKEN_AUDIENCE_CLAIM)};
-    bool browsers = config_text(r->config, CONFIG_OIDC_CLIENT) != NULL;
-    if (own_text(r, CONFIG_TOKEN_KEYS) == NULL)
+    bool browsers = config_text(r->config, CONFIG_OIDC_CLIENT) != nullptr;
+    if (own_text(r, CONFIG_TOKEN_KEYS) == nullptr)
         return refuse(r, CONFIG_TOKEN_KEYS, "it is not set", "file:///path/of/keys.json");
-    if (rules->user == NULL)
+    if (rules->user == nullptr)
         return refuse(r, CONFIG_TOKEN_USER, "it is empty", "sub, or another claim");
-    if (browsers && (rules->issuer == NULL || !token_source_is_remote(rules->issuer)))
+    if (browsers && (rules->issuer == nullptr || !token_source_is_remote(rules->issuer)))
         return refuse(r, CONFIG_TOKEN_ISSUER, "http.oidc.client.id needs the provider's address",
                       "the iss of your tokens, such as https://login.example");
-    if (rules->issuer == NULL && !is_true(r, CONFIG_TOKEN_ANY_ISSUER))
+    if (rules->issuer == nullptr && !is_true(r, CONFIG_TOKEN_ANY_ISSUER))
         return refuse(r, CONFIG_TOKEN_ISSUER, OPEN, "the iss of your tokens");
-    if (rules->audience == NULL && !is_true(r, CONFIG_TOKEN_ANY_AUDIENCE))
+    if (rules->audience == nullptr && !is_true(r, CONFIG_TOKEN_ANY_AUDIENCE))
         return refuse(r, CONFIG_TOKEN_AUDIENCE, OPEN,
                       "the aud of your tokens; if they have none, their client_id, with "
                       "sasl.oauthbearer.audience.claim.name=client_id");
@@ -309,7 +310,7 @@ static int tokens_read(struct reading *r)
     s->shared_names = own_text(r, CONFIG_TOKEN_SHARED_NAMES);
     s->super_users = slice_from_text(config_text(r->config, CONFIG_SUPER_USERS));
     s->tokens = token_source_new(keys, own_number(r, CONFIG_TOKEN_REFRESH_MS), s->https);
-    if (s->tokens == NULL)
+    if (s->tokens == nullptr)
         return refuse(r, CONFIG_TOKEN_KEYS, "there is no key set",
                       "file:///path or https://host/path of a JSON Web Key Set");
     if (strncmp(keys, "http://", 7) == 0)
@@ -322,7 +323,7 @@ static int tokens_read(struct reading *r)
                                          .rules = &s->token_rules,
                                          .keys = s->tokens,
                                          .https = s->https};
-    s->provider = browsers.client != NULL ? provider_new(&browsers) : NULL;
+    s->provider = browsers.client != nullptr ? provider_new(&browsers) : nullptr;
     return 0;
 }
 
@@ -338,7 +339,7 @@ static int mechanism_add(struct reading *r)
                       "without TLS, anyone on the network can read PLAIN passwords",
                       "SASL_SSL for this listener, SCRAM-SHA-512 instead, or "
                       "sasl.plain.without.tls.allowed=true");
-    if (handler != NULL && !(tokens && is_validator(handler)))
+    if (handler != nullptr && !(tokens && is_validator(handler)))
         return refuse(r, CONFIG_SASL_HANDLER, "Java classes cannot be loaded",
                       "remove this setting");
     struct sasl_enabled enabled = {.mechanism = r->mechanism};
@@ -347,7 +348,7 @@ static int mechanism_add(struct reading *r)
     vec_push(&r->sasl->enabled, enabled);
     if (jaas_read_for(r) < 0)
         return -EINVAL;
-    if (r->mechanism == &sasl_gssapi && r->sasl->kerberos == NULL)
+    if (r->mechanism == &sasl_gssapi && r->sasl->kerberos == nullptr)
         return kerberos_refuse(r, "Kerberos (GSSAPI, the default) needs a keyTab and a principal");
     return tokens ? tokens_read(r) : 0;
 }
@@ -358,7 +359,7 @@ static const struct mechanism *mechanism_find(struct slice name)
         if (name.size == strlen((*m)->name) &&
             strncasecmp((const char *)name.data, (*m)->name, name.size) == 0)
             return *m;
-    return NULL;
+    return nullptr;
 }
 
 static bool has(const struct sasl *s, const struct mechanism *m)
@@ -377,7 +378,7 @@ static int read_all(struct reading *r)
     struct slice rest = slice_from_text(list), name;
     while (names_next(&rest, &name)) {
         r->mechanism = mechanism_find(name);
-        if (r->mechanism == NULL)
+        if (r->mechanism == nullptr)
             return refuse(r, CONFIG_SASL_MECHANISMS, "there is no such mechanism", RIGHT);
         if (!has(r->sasl, r->mechanism) && mechanism_add(r) < 0)
             return -EINVAL;
@@ -388,8 +389,8 @@ static int read_all(struct reading *r)
 /* Kafka looks for this text only under the listener's and the mechanism's name. */
 static void unused_warn(const struct reading *r)
 {
-    if (config_text(r->config, CONFIG_SASL_JAAS) != NULL ||
-        config_override_text(r->config, r->listener->name, "", CONFIG_SASL_JAAS) != NULL)
+    if (config_text(r->config, CONFIG_SASL_JAAS) != nullptr ||
+        config_override_text(r->config, r->listener->name, "", CONFIG_SASL_JAAS) != nullptr)
         LOG_WARN("this setting has no effect, as in Kafka",
                  "key=sasl.jaas.config right=listener.name.%s.%s.sasl.jaas.config",
                  r->listener->name, r->sasl->enabled.items[0].mechanism->name);
@@ -402,7 +403,7 @@ int sasl_new(const struct config *c, const struct listener_address *listener, st
     sasl_random(r.sasl->key, sizeof(r.sasl->key));
     r.sasl->delegation_secret = slice_from_text(config_text(c, CONFIG_DELEGATION_SECRET));
     int rc = read_all(&r);
-    *out = rc == 0 ? r.sasl : NULL;
+    *out = rc == 0 ? r.sasl : nullptr;
     if (rc == 0)
         unused_warn(&r);
     else

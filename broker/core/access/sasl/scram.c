@@ -22,9 +22,9 @@ static bool field_next(struct slice *rest, char key, struct slice *value)
     if (rest->size < 2 || rest->data[0] != key || rest->data[1] != '=')
         return false;
     const uint8_t *end = memchr(rest->data, ',', rest->size);
-    size_t size = end != NULL ? (size_t)(end - rest->data) : rest->size;
+    size_t size = end != nullptr ? (size_t)(end - rest->data) : rest->size;
     *value = slice_of(rest->data + 2, size - 2);
-    size_t used = size + (end != NULL);
+    size_t used = size + (end != nullptr);
     *rest = slice_of(rest->data + used, rest->size - used);
     return true;
 }
@@ -165,7 +165,7 @@ bool scram_server_end(struct scram_server *s, struct slice message, struct buffe
     struct slice rest = message, binding, nonce, proof_text = SLICE_NULL;
     struct buffer proof = {0};
     const uint8_t *at = memmem(message.data, message.size, ",p=", 3);
-    if (!field_next(&rest, 'c', &binding) || !field_next(&rest, 'r', &nonce) || at == NULL ||
+    if (!field_next(&rest, 'c', &binding) || !field_next(&rest, 'r', &nonce) || at == nullptr ||
         !is_nonce(s, nonce))
         return false;
     struct slice signed_part = slice_of(message.data, (size_t)(at - message.data));

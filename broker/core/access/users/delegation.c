@@ -49,15 +49,15 @@ const struct image_token *delegation_find(const struct image *img, struct slice 
     FOR_EACH (token, tokens, count)
         if (delegation_is_known(token, now_ms) && has_fingerprint(token, fingerprint))
             return token;
-    return NULL;
+    return nullptr;
 }
 
 /* --- Users --- */
 
 bool delegation_next_renewer(struct slice *rest, struct slice *name)
 {
-    const uint8_t *end = rest->size > 0 ? memchr(rest->data, '\0', rest->size) : NULL;
-    if (end == NULL)
+    const uint8_t *end = rest->size > 0 ? memchr(rest->data, '\0', rest->size) : nullptr;
+    if (end == nullptr)
         return false;
     *name = slice_of(rest->data, (size_t)(end - rest->data));
     *rest = slice_of(end + 1, rest->size - name->size - 1);

@@ -15,7 +15,7 @@ struct fields {
 
 static struct slice skip_blanks(struct slice s)
 {
-    while (s.size > 0 && strchr(" \t\r\n", s.data[0]) != NULL)
+    while (s.size > 0 && strchr(" \t\r\n", s.data[0]) != nullptr)
         s = slice_of(s.data + 1, s.size - 1);
     return s;
 }
@@ -59,7 +59,7 @@ static const char *fields_read(struct slice text, struct fields *f)
                  {SLICE("saltedpassword="), &f->salted},
                  {SLICE("iterations="), &f->iterations}};
     for (text = skip_blanks(text); text.size > 0; text = skip_blanks(text)) {
-        struct slice *value = NULL;
+        struct slice *value = nullptr;
         FOR_EACH (field, known, ARRAY_COUNT(known)) {
             if (begins(text, field->key)) {
                 value = field->value;
@@ -67,11 +67,11 @@ static const char *fields_read(struct slice text, struct fields *f)
                 break;
             }
         }
-        if (value == NULL || !slice_is_null(*value))
+        if (value == nullptr || !slice_is_null(*value))
             return "name=, password=, salt=, saltedpassword= and iterations= at most once each";
         *value = value_take(&text);
     }
-    return NULL;
+    return nullptr;
 }
 
 static struct slice decoded(struct arena *arena, struct slice text)
@@ -109,7 +109,7 @@ static const char *user_read(struct slice text, int mechanism, struct arena *are
 {
     struct fields f = {0};
     const char *wrong = fields_read(text, &f);
-    if (wrong != NULL)
+    if (wrong != nullptr)
         return wrong;
     long iterations = SCRAM_ITERATIONS;
     if (!slice_is_null(f.iterations)) {
@@ -131,13 +131,14 @@ static const char *user_read(struct slice text, int mechanism, struct arena *are
         bool taken = scram_salt(mechanism, f.password, salt, (int32_t)iterations, made);
         *out = make(arena, f.name, mechanism, salt, made, (int32_t)iterations);
         OPENSSL_cleanse(made, sizeof(made));
-        return taken ? NULL : "a password and a salt that are long enough for OpenSSL's FIPS mode";
+        return taken ? nullptr
+                     : "a password and a salt that are long enough for OpenSSL's FIPS mode";
     }
     struct slice salted = decoded(arena, f.salted);
     if (slice_is_null(f.salt) || salted.size != scram_hash_size(mechanism))
         return "a password=, or salt= and saltedpassword= in base64, for each user";
     *out = make(arena, f.name, mechanism, salt, salted.data, (int32_t)iterations);
-    return NULL;
+    return nullptr;
 }
 
 /* Returns the size of the part up to the closing bracket. A password may have brackets, so only the
@@ -159,8 +160,8 @@ const char *first_users_read(struct slice text, struct arena *arena, struct imag
                              int32_t *count)
 {
     VEC(struct image_user) list = {0};
-    const char *wrong = NULL;
-    for (text = slice_trim(text); wrong == NULL && text.size > 0;) {
+    const char *wrong = nullptr;
+    for (text = slice_trim(text); wrong == nullptr && text.size > 0;) {
         int mechanism = begins(text, SLICE("SCRAM-SHA-256=["))   ? SCRAM_SHA_256
                         : begins(text, SLICE("SCRAM-SHA-512=[")) ? SCRAM_SHA_512
                                                                  : 0;

@@ -34,7 +34,7 @@ int64_t grounds_end_ms(const struct grounds *g, struct slice user, const struct 
     struct scram_credential now;
     if (g->token[0] != '\0') {
         const struct image_token *token = image_find_token(img, slice_from_text(g->token));
-        return token != NULL ? token->expiry_ms : 0;
+        return token != nullptr ? token->expiry_ms : 0;
     }
     if (g->mechanism == 0)
         return INT64_MAX;

@@ -29,14 +29,14 @@ static bool refused(int mechanism, uint8_t *out)
 
 bool scram_hmac(int mechanism, struct slice key, struct slice text, uint8_t *out)
 {
-    return HMAC(hash_of(mechanism), key.data, (int)key.size, text.data, text.size, out, NULL) !=
-               NULL ||
+    return HMAC(hash_of(mechanism), key.data, (int)key.size, text.data, text.size, out, nullptr) !=
+               nullptr ||
            refused(mechanism, out);
 }
 
 void scram_hash(int mechanism, struct slice text, uint8_t *out)
 {
-    CHECK(EVP_Digest(text.data, text.size, out, NULL, hash_of(mechanism), NULL) == 1);
+    CHECK(EVP_Digest(text.data, text.size, out, nullptr, hash_of(mechanism), nullptr) == 1);
 }
 
 bool scram_salt(int mechanism, struct slice password, struct slice salt, int32_t iterations,

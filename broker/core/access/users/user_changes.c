@@ -18,7 +18,7 @@ struct reader {
 static struct user_change *change_of(struct reader *r, struct slice name)
 {
     struct user_change *c = map_find(&r->by_name, name);
-    if (c != NULL)
+    if (c != nullptr)
         return c;
     c = &r->changes[r->count++];
     *c = (struct user_change){.name = name,

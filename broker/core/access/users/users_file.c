@@ -83,7 +83,7 @@ int users_file_read(const char *quorum_dir, struct arena *arena, struct image_us
         return 0;
     FOR_EACH (user, *users, *count)
         vec_push(&all, *user);
-    for (rest = text; err == 0 && (line = strtok_r(rest, "\r\n", &rest)) != NULL;) {
+    for (rest = text; err == 0 && (line = strtok_r(rest, "\r\n", &rest)) != nullptr;) {
         struct image_user user = {0};
         err = line_read(line, arena, &user) ? 0 : -EBADMSG;
         vec_push(&all, user);

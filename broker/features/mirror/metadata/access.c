@@ -73,7 +73,7 @@ static bool acl_see(struct mirror_task *task, const struct acl *acl, struct map 
     struct slice key = acl_key(task, acl), noted = ledger_get(task, LEDGER_ACL, key);
     bool here = image_has_acl(task->img, acl);
     map_put(there, key, there);
-    if (acl_wrong(acl) != NULL)
+    if (acl_wrong(acl) != nullptr)
         return task_problem(
             task,
             "An ACL of " SLICE_FMT
@@ -105,7 +105,7 @@ static bool acls_follow(struct mirror_task *task, const struct describe_acls_res
                              &there, new);
     FOR_EACH (acl, here, count) {
         struct slice key = acl_key(task, acl);
-        if (map_find(&there, key) == NULL && !slice_is_null(ledger_get(task, LEDGER_ACL, key)))
+        if (map_find(&there, key) == nullptr && !slice_is_null(ledger_get(task, LEDGER_ACL, key)))
             vec_push(&gone.list, *acl);
     }
     bool done = task->dry || acls_change(task, new, &gone);
@@ -129,14 +129,14 @@ static bool acls_ask_and_follow(struct mirror_task *task, int32_t *count)
     if (!task_copies(task, "acls"))
         return true;
     const struct describe_acls_response *out = task_ask(task, SOURCE_ANY, API_DESCRIBE_ACLS, &in);
-    if (out == NULL || out->error_code == ERR_SECURITY_DISABLED)
-        return out != NULL;
+    if (out == nullptr || out->error_code == ERR_SECURITY_DISABLED)
+        return out != nullptr;
     if (out->error_code != ERR_NONE)
         return task_denied(task, out->error_code, "its ACLs",
                            "DESCRIBE on the cluster. Or add --without acls");
     FOR_EACH (r, out->resources, out->resources_count)
         *count += r->acls_count;
-    if (*count > 0 && config_text(task->parts->config, CONFIG_AUTHORIZER) == NULL)
+    if (*count > 0 && config_text(task->parts->config, CONFIG_AUTHORIZER) == nullptr)
         return task_problem(task,
                             "The source has ACLs, and this cluster checks none, so everybody "
                             "could read the copy. Set authorizer.class.name, or add --without "
@@ -213,17 +213,17 @@ bool quotas_copy(struct mirror_task *task, int32_t *count)
         return true;
     const struct describe_client_quotas_response *out = task_ask(
         task, SOURCE_ANY, API_DESCRIBE_CLIENT_QUOTAS, &(struct describe_client_quotas_request){0});
-    if (out == NULL)
+    if (out == nullptr)
         return false;
     if (out->error_code != ERR_NONE)
         return task_denied(task, out->error_code, "its quotas",
                            "DESCRIBE_CONFIGS on the cluster. Or add --without quotas");
     FOR_EACH (entry, out->entries, out->entries_count)
         entry_follow(task, entry, &there);
-    FOR_EACH (r, all != NULL ? all->items : NULL, all != NULL ? all->count : 0) {
+    FOR_EACH (r, all != nullptr ? all->items : nullptr, all != nullptr ? all->count : 0) {
         FOR_EACH (it, r->configs, r->kind == RESOURCE_QUOTA ? r->configs_count : 0) {
             struct slice key = quota_key(task, r->name, it->name);
-            if (map_find(&there, key) == NULL &&
+            if (map_find(&there, key) == nullptr &&
                 slice_equal(ledger_get(task, LEDGER_QUOTA, key), it->value))
                 quota_change(task, r->name, it->name, SLICE_NULL);
         }

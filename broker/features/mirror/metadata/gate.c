@@ -22,7 +22,7 @@ void gate_deinit(struct gate *g)
 enum gate_answer gate_knock(struct gate *g, struct slice id, int64_t now_ms)
 {
     struct entry *entry = map_find(&g->groups, id);
-    if (entry != NULL) {
+    if (entry != nullptr) {
         entry->last_ms = entry->open ? entry->last_ms : now_ms;
         return entry->open ? GATE_OPEN : GATE_WAIT;
     }
@@ -38,7 +38,7 @@ enum gate_answer gate_knock(struct gate *g, struct slice id, int64_t now_ms)
 void gate_open(struct gate *g, struct slice id, int64_t now_ms)
 {
     struct entry *entry = map_find(&g->groups, id);
-    if (entry != NULL)
+    if (entry != nullptr)
         *entry = (struct entry){.open = true, .first_ms = entry->first_ms, .last_ms = now_ms};
 }
 
@@ -55,7 +55,7 @@ struct gate_group *gate_list(struct gate *g, int64_t now_ms, struct arena *arena
     MAP_FOR_EACH (it, &g->groups) {
         const struct entry *entry = it->value;
         all[found++] = (struct gate_group){arena_copy(arena, it->key), entry->open,
-                                           now_ms - entry->first_ms, NULL};
+                                           now_ms - entry->first_ms, nullptr};
     }
     *count = 0;
     FOR_EACH (group, all, found) {

@@ -10,7 +10,7 @@
 static bool is_chosen(const struct mirror_task *task, struct slice group)
 {
     return task_copies(task, "groups") && task_copies(task, "queues") &&
-           (task->groups == NULL || regex_matches(task->groups, group));
+           (task->groups == nullptr || regex_matches(task->groups, group));
 }
 
 static bool group_follow(struct mirror_task *task, const struct describe_configs_result *source)
@@ -59,7 +59,7 @@ bool group_settings_copy(struct mirror_task *task, const struct slice *groups, i
                                                                  .configuration_keys_count = -1};
         const struct describe_configs_response *out =
             task_ask(task, SOURCE_ANY, API_DESCRIBE_CONFIGS, &in);
-        if (out == NULL)
+        if (out == nullptr)
             return false;
         FOR_EACH (r, out->results, out->results_count)
             all = group_follow(task, r) && all;
@@ -74,9 +74,9 @@ static bool listed_add(struct mirror_task *task, struct map *groups)
     struct question q = {SOURCE_ANY, .in = &(struct list_config_resources_request){&type, 1}};
     task_ask_quietly(task, API_LIST_CONFIG_RESOURCES, &q, 1);
     const struct list_config_resources_response *out = q.out;
-    for (int32_t i = 0; out != NULL && i < out->config_resources_count; i++)
+    for (int32_t i = 0; out != nullptr && i < out->config_resources_count; i++)
         map_put(groups, out->config_resources[i].resource_name, task);
-    return out != NULL && out->error_code == ERR_NONE;
+    return out != nullptr && out->error_code == ERR_NONE;
 }
 
 bool group_settings_copy_all(struct mirror_task *task)

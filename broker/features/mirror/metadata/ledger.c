@@ -62,7 +62,7 @@ void ledger_clear(struct mirror_task *task)
     for (int number = 0; number < PAGES; number++) {
         struct entry entry;
         struct slice page = page_name(task->name, number, &entry);
-        if (image_find_resource(task->img, RESOURCE_MIRROR_LEDGER, page) != NULL)
+        if (image_find_resource(task->img, RESOURCE_MIRROR_LEDGER, page) != nullptr)
             submit(task, (struct alter_resource){.name = page, .replace_all = true});
     }
 }

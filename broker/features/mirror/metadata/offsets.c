@@ -87,7 +87,7 @@ static int offsets_kinds(const struct services *parts, const struct image *img, 
                          struct slice group)
 {
     struct arena arena = {0};
-    struct committed_offset *rows = NULL;
+    struct committed_offset *rows = nullptr;
     int count = 0, kinds = 0;
     bool read = quorum_read_offsets(parts->quorum, group, &arena, &rows, &count) == 0;
     FOR_EACH (row, rows, read ? count : 0) {
@@ -121,7 +121,7 @@ static bool is_chosen(const struct round *r, struct slice id)
 {
     const struct mirror_task *task = r->task;
     return (r->everyone || task->img->slots[image_slot_of(id)].node_id == task->parts->self->id) &&
-           (task->groups == NULL || regex_matches(task->groups, id));
+           (task->groups == nullptr || regex_matches(task->groups, id));
 }
 
 static void listed_take(struct round *r, int32_t broker, const struct list_groups_response *out,
@@ -139,7 +139,7 @@ static void listed_take(struct round *r, int32_t broker, const struct list_group
                                              !slice_equals_text(it->group_state, "Dead")};
         if (shares)
             vec_push(&r->queues, ((struct source_queue){group.id, broker, group.has_members}));
-        if (!shares && (group.waiting == NULL || !group.waiting->open))
+        if (!shares && (group.waiting == nullptr || !group.waiting->open))
             vec_push(&r->groups, group);
     }
 }
@@ -163,12 +163,12 @@ static void unlisted_add(struct round *r, struct map *gate)
     }
     const struct find_coordinator_response *out =
         in.coordinator_keys_count > 0 ? task_ask(task, SOURCE_ANY, API_FIND_COORDINATOR, &in)
-                                      : NULL;
-    FOR_EACH (it, out != NULL ? out->coordinators : NULL,
-              out != NULL ? out->coordinators_count : 0) {
+                                      : nullptr;
+    FOR_EACH (it, out != nullptr ? out->coordinators : nullptr,
+              out != nullptr ? out->coordinators_count : 0) {
         struct gate_group *waiting = map_remove(gate, it->key);
         struct found group = {it->key, it->node_id, .waiting = waiting};
-        if (waiting != NULL && it->error_code == ERR_NONE)
+        if (waiting != nullptr && it->error_code == ERR_NONE)
             vec_push(&r->groups, group);
     }
 }
@@ -190,12 +190,12 @@ static void some_fetch(struct round *r, struct found *groups, int32_t count, boo
     if (in.groups_count == 0)
         return;
     const struct offset_fetch_response *out = task_ask(task, groups->broker, API_OFFSET_FETCH, &in);
-    FOR_EACH (it, out != NULL ? out->groups : NULL, out != NULL ? out->groups_count : 0) {
+    FOR_EACH (it, out != nullptr ? out->groups : nullptr, out != nullptr ? out->groups_count : 0) {
         struct found *group = map_find(&by_id, it->group_id);
-        if (group != NULL &&
+        if (group != nullptr &&
             (it->error_code == ERR_NONE || it->error_code == ERR_GROUP_ID_NOT_FOUND))
             group->offsets = it;
-        else if (group != NULL && group->listed)
+        else if (group != nullptr && group->listed)
             task_denied(task, it->error_code,
                         (const char *)arena_printf(&task->arena, "the offsets of group " SLICE_FMT,
                                                    SLICE_ARG(it->group_id))
@@ -203,7 +203,7 @@ static void some_fetch(struct round *r, struct found *groups, int32_t count, boo
                         "DESCRIBE on it. Or leave it out with --groups");
     }
     FOR_EACH (group, groups, count)
-        r->whole = r->whole && (group->offsets != NULL || !group->listed);
+        r->whole = r->whole && (group->offsets != nullptr || !group->listed);
     map_deinit(&by_id);
 }
 
@@ -231,7 +231,7 @@ static void some_read(struct round *r, struct found *groups, int32_t count)
 {
     some_fetch(r, groups, count, true);
     FOR_EACH (g, groups, r->everyone ? 0 : count)
-        if (g->offsets != NULL)
+        if (g->offsets != nullptr)
             unstable_note(r, g);
     some_fetch(r, groups, count, false);
 }
@@ -240,16 +240,16 @@ static void source_read(struct round *r, struct gate_group *waiting, size_t coun
 {
     struct mirror_task *task = r->task;
     struct map gate = {0};
-    const struct metadata_response *m = topics_ask(task, NULL, 0, false);
-    r->whole = r->reached = m != NULL;
-    if (m == NULL)
+    const struct metadata_response *m = topics_ask(task, nullptr, 0, false);
+    r->whole = r->reached = m != nullptr;
+    if (m == nullptr)
         return;
     FOR_EACH (it, waiting, count)
         map_put(&gate, it->id, it);
     FOR_EACH (q, task_ask_each(task, m, API_LIST_GROUPS, &(struct list_groups_request){0}),
               m->brokers_count) {
-        r->whole = r->whole && q->out != NULL;
-        if (q->out != NULL)
+        r->whole = r->whole && q->out != nullptr;
+        if (q->out != nullptr)
             listed_take(r, q->broker, q->out, &gate);
     }
     unlisted_add(r, &gate);
@@ -269,7 +269,7 @@ ORDER_BY_TWO(row_order, struct committed_offset, topic, partition)
 
 static bool differs(const struct row *row, const struct committed_offset *here)
 {
-    return here == NULL || row->there->committed_offset != here->offset ||
+    return here == nullptr || row->there->committed_offset != here->offset ||
            (!row->is_own && !slice_equal(row->there->metadata, here->metadata));
 }
 
@@ -319,17 +319,17 @@ static void topic_compare(struct round *r, struct found *g,
     bool owned = task_owns(task, topic) && pair_copies_offsets(topic);
     g->reads_ours = g->reads_ours || owned;
     g->reads_others = g->reads_others || !owned;
-    g->doubtful = g->doubtful || (topic == NULL && topics_choose(task, t->name));
+    g->doubtful = g->doubtful || (topic == nullptr && topics_choose(task, t->name));
     FOR_EACH (p, t->partitions, owned ? t->partitions_count : 0) {
         struct committed_offset key = {.topic = t->name, .partition = p->partition_index};
         const struct committed_offset *here =
-            count > 0 ? bsearch(&key, rows, (size_t)count, sizeof(*rows), row_order) : NULL;
-        struct row row = {topic, p, here != NULL ? here->offset : -1,
-                          here != NULL && here->expire_time_ms != COPIED};
+            count > 0 ? bsearch(&key, rows, (size_t)count, sizeof(*rows), row_order) : nullptr;
+        struct row row = {topic, p, here != nullptr ? here->offset : -1,
+                          here != nullptr && here->expire_time_ms != COPIED};
         r->whole = r->whole && p->error_code == ERR_NONE;
         if (p->error_code != ERR_NONE)
             g->unsettled = true;
-        else if (image_find_partition(topic, p->partition_index) == NULL)
+        else if (image_find_partition(topic, p->partition_index) == nullptr)
             g->doubtful = true;
         else if (p->committed_offset >= 0 && differs(&row, here))
             g->changed[g->changed_count++] = row;
@@ -343,11 +343,11 @@ static void group_compare(struct round *r, struct found *g)
     int count;
     int32_t size = 0;
     if (!is_chosen(r, g->id))
-        g->offsets = NULL;
-    if (g->offsets == NULL)
+        g->offsets = nullptr;
+    if (g->offsets == nullptr)
         return;
     if (quorum_read_offsets(task->parts->quorum, g->id, &task->arena, &rows, &count) < 0) {
-        g->offsets = NULL;
+        g->offsets = nullptr;
         r->whole = false;
         return;
     }
@@ -367,7 +367,7 @@ static void foreign_drop(struct round *r, struct found *g, const struct map *con
 {
     int32_t kept = 0;
     FOR_EACH (row, g->changed, g->changed_count) {
-        if (map_find(confirmed, row->topic->name) != NULL)
+        if (map_find(confirmed, row->topic->name) != nullptr)
             g->changed[kept++] = *row;
         else if ((MIRROR_BIT(row->topic->mirror->state) & MIRROR_COPYING) != 0)
             r->whole = false;
@@ -387,7 +387,7 @@ static void watermarks_read(struct round *r, struct progress *progress)
         group_compare(r, g);
     FOR_EACH (g, r->groups.items, r->groups.count)
         FOR_EACH (row, g->changed, g->changed_count)
-            if (map_put(&seen, row->topic->name, r) == NULL)
+            if (map_put(&seen, row->topic->name, r) == nullptr)
                 topics[count++] = row->topic;
     const bool *same = topics_confirm(r->task, topics, count);
     for (int32_t i = 0; i < count; i++)
@@ -405,8 +405,8 @@ static void watermarks_read(struct round *r, struct progress *progress)
 static int64_t offset_of(const struct row *row, const struct mirror_progress_partition *p)
 {
     int32_t index = row->there->partition_index;
-    bool current = p != NULL && (p->leader_epoch < 0 || /* an older broker does not tell */
-                                 p->leader_epoch == row->topic->partitions[index].leader_epoch);
+    bool current = p != nullptr && (p->leader_epoch < 0 || /* an older broker does not tell */
+                                    p->leader_epoch == row->topic->partitions[index].leader_epoch);
     return bounds_group_offset(row->topic, index, row->there->committed_offset,
                                current ? p->high_watermark : -1);
 }
@@ -420,7 +420,7 @@ struct handing {
 static void reader_note(void *arg, struct slice group, const struct committed_offset *o)
 {
     struct handing *h = arg;
-    if (map_find(&h->topics, o->topic) != NULL)
+    if (map_find(&h->topics, o->topic) != nullptr)
         map_put(&h->groups, group, h);
 }
 
@@ -433,7 +433,7 @@ static bool group_hand_over(struct mirror_task *task, const struct map *topics, 
     struct commit_offsets c = {slot, task->img->slots[slot].epoch, id,
                                TASK_ARRAY(task, struct command_offset, count), 0};
     FOR_EACH (o, rows, count) /* their leader epochs may be cut */
-        if (o->expire_time_ms != COPIED && map_find(topics, o->topic) != NULL)
+        if (o->expire_time_ms != COPIED && map_find(topics, o->topic) != nullptr)
             c.offsets[c.offsets_count++] = (struct command_offset){
                 o->topic, o->partition, o->offset, -1, o->metadata, o->commit_time_ms, COPIED};
     if (c.offsets_count > 0)
@@ -449,7 +449,7 @@ static bool groups_hand_over(struct mirror_task *task, const struct image_topic 
         map_put(&h.topics, (*topic)->name, &h);
     bool read = quorum_each_offset(task->parts->quorum, reader_note, &h) == 0;
     MAP_FOR_EACH (entry, &h.groups) {
-        if (!read || (task->groups != NULL && !regex_matches(task->groups, entry->key)))
+        if (!read || (task->groups != nullptr && !regex_matches(task->groups, entry->key)))
             continue;
         if (expels && groups_stored_members(task->parts->groups, entry->key) > 0)
             ledger_put(task, LEDGER_MEMBERS, entry->key, SLICE("true"));
@@ -483,7 +483,7 @@ bool offsets_note_deleted(struct mirror_task *task, const struct image_topic **t
     bool read = quorum_each_offset(task->parts->quorum, reader_note, &h) == 0;
     FOR_EACH (row, rows, rows_count) {
         const struct image_topic *topic = image_find_topic_by_id(task->img, row->topic_id);
-        if (topic != NULL && map_find(&h.topics, topic->name) != NULL)
+        if (topic != nullptr && map_find(&h.topics, topic->name) != nullptr)
             map_put(&h.groups, row->group, &h);
     }
     MAP_FOR_EACH (entry, &h.groups)
@@ -525,7 +525,7 @@ static void formers_leave_out(struct round *r, struct gate_group *waiting, size_
     FOR_EACH (g, r->groups.items, r->groups.count) {
         if (!former_members_end(r->task, g->id))
             continue;
-        g->offsets = NULL;
+        g->offsets = nullptr;
         r->whole = false;
     }
     /* A queue has no rows here if its topic is copied anew. The source may lack another one. */
@@ -557,7 +557,7 @@ static void group_write(struct round *r, struct found *g, const struct progress 
         bool lowered = offset < there->committed_offset;
         bool copying = (MIRROR_BIT(row->topic->mirror->state) & MIRROR_COPYING) != 0;
         int32_t epoch = there->committed_leader_epoch;
-        g->unsettled = g->unsettled || (lowered && copying && (p == NULL || p->lag != 0));
+        g->unsettled = g->unsettled || (lowered && copying && (p == nullptr || p->lag != 0));
         g->doubtful = g->doubtful || (lowered && copying);
         r->whole = r->whole && (offset >= 0 || !copying);
         if (offset < 0 || (lowered && offset <= row->here && row->here <= there->committed_offset))
@@ -590,31 +590,31 @@ static const char *wait_reason(const struct round *r, const struct gate_group *w
     const struct mirror_task *task = r->task;
     if (!is_chosen(r, waiting->id))
         return "its coordinator changes";
-    if (waiting->held != NULL)
+    if (waiting->held != nullptr)
         return waiting->held;
-    if (g == NULL || g->offsets == NULL)
+    if (g == nullptr || g->offsets == nullptr)
         return (offsets_kinds(task->parts, task->img, task->name, waiting->id) & HAS_COPIED) != 0
                    ? "the source does not give its offsets"
-                   : NULL;
+                   : nullptr;
     if (g->has_members && (g->reads_ours || !g->reads_others))
         return "it has members at the source";
     if (!g->listed && g->reads_ours && waiting->waited_ms < PATIENCE_MS)
         return "the source does not list it";
     if (g->unsettled || (g->doubtful && waiting->waited_ms < PATIENCE_MS))
         return "its last offsets are not here yet";
-    return NULL;
+    return nullptr;
 }
 
 static void gate_decide(struct round *r, struct gate_group *waiting, size_t count)
 {
     const struct found **found = TASK_ARRAY(r->task, const struct found *, count);
     FOR_EACH (g, r->groups.items, r->groups.count)
-        if (g->waiting != NULL && (found[g->waiting - waiting] == NULL || g->has_members))
+        if (g->waiting != nullptr && (found[g->waiting - waiting] == nullptr || g->has_members))
             found[g->waiting - waiting] = g;
     for (size_t i = 0; i < count; i++) {
-        const char *reason = waiting[i].open ? NULL : wait_reason(r, &waiting[i], found[i]);
-        waiting[i].open = reason == NULL;
-        if (reason != NULL)
+        const char *reason = waiting[i].open ? nullptr : wait_reason(r, &waiting[i], found[i]);
+        waiting[i].open = reason == nullptr;
+        if (reason != nullptr)
             task_note(r->task, "Group " SLICE_FMT " waits to join here, because %s.",
                       SLICE_ARG(waiting[i].id), reason);
         else if (!slice_is_null(ledger_get(r->task, LEDGER_DELETED, waiting[i].id)))
@@ -650,7 +650,7 @@ bool offsets_count(struct mirror_task *task, struct groups_seen *seen)
 {
     struct round r = {.task = task, .everyone = true};
     if (task_copies(task, "groups"))
-        source_read(&r, NULL, 0);
+        source_read(&r, nullptr, 0);
     *seen = (struct groups_seen){(int32_t)r.groups.count, 0, (int32_t)r.queues.count};
     FOR_EACH (g, r.groups.items, r.groups.count)
         seen->with_members += g->has_members;

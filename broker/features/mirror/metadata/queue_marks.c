@@ -30,7 +30,7 @@ struct queue_mark queue_mark_get(struct mirror_task *task, const struct image_sh
     char text[48], *rest;
     snprintf(text, sizeof(text), SLICE_FMT, SLICE_ARG(value));
     int64_t reached = strtoll(text, &rest, 10);
-    return (struct queue_mark){reached, strtoll(rest, NULL, 10)};
+    return (struct queue_mark){reached, strtoll(rest, nullptr, 10)};
 }
 
 void queue_mark_put(struct mirror_task *task, const struct image_share *place,

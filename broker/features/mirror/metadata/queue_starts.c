@@ -76,15 +76,16 @@ bool queue_is_copy(const struct services *parts, const struct image *img, struct
                    const struct image_topic *topic)
 {
     const struct image_resource *mirror =
-        topic_is_mirrored(topic) ? image_find_mirror(img, topic->mirror->name) : NULL;
-    return mirror != NULL && is_following(topic, mirror->name) && mirror_copies(mirror, "groups") &&
-           mirror_copies(mirror, "queues") && local_read(parts, img, mirror->name, group).is_copy;
+        topic_is_mirrored(topic) ? image_find_mirror(img, topic->mirror->name) : nullptr;
+    return mirror != nullptr && is_following(topic, mirror->name) &&
+           mirror_copies(mirror, "groups") && mirror_copies(mirror, "queues") &&
+           local_read(parts, img, mirror->name, group).is_copy;
 }
 
 static bool is_chosen(const struct mirror_task *task, struct slice group)
 {
     return task_copies(task, "groups") && task_copies(task, "queues") &&
-           (task->groups == NULL || regex_matches(task->groups, group));
+           (task->groups == nullptr || regex_matches(task->groups, group));
 }
 
 static bool is_coordinated(const struct mirror_task *task, struct slice group)
@@ -118,10 +119,10 @@ static void coordinators_find(struct mirror_task *task, struct map *all, struct 
     struct find_coordinator_request in = {.coordinator_keys = ids,
                                           .coordinator_keys_count = (int32_t)count};
     const struct find_coordinator_response *out =
-        count > 0 ? task_ask(task, SOURCE_ANY, API_FIND_COORDINATOR, &in) : NULL;
-    for (int32_t i = 0; out != NULL && i < out->coordinators_count; i++) {
+        count > 0 ? task_ask(task, SOURCE_ANY, API_FIND_COORDINATOR, &in) : nullptr;
+    for (int32_t i = 0; out != nullptr && i < out->coordinators_count; i++) {
         struct copied_queue *q = map_find(all, out->coordinators[i].key);
-        if (q != NULL && out->coordinators[i].error_code == ERR_NONE)
+        if (q != nullptr && out->coordinators[i].error_code == ERR_NONE)
             q->source.broker = out->coordinators[i].node_id;
     }
 }
@@ -134,7 +135,7 @@ static void unlisted_add(struct mirror_task *task, struct map *all, bool reached
     VEC(struct slice) ids = {0};
     FOR_EACH (row, rows, count) {
         if ((row > rows && slice_equal(row->group, row[-1].group)) ||
-            map_find(all, row->group) != NULL || !is_coordinated(task, row->group) ||
+            map_find(all, row->group) != nullptr || !is_coordinated(task, row->group) ||
             !is_chosen(task, row->group) ||
             !queue_follows(task->parts, task->img, task->name, row->group))
             continue;
@@ -159,9 +160,9 @@ static void broker_ask(struct mirror_task *task, struct map *all, int32_t broker
     }
     const struct describe_share_group_offsets_response *out =
         task_ask(task, broker, API_DESCRIBE_SHARE_GROUP_OFFSETS, &in);
-    FOR_EACH (g, out != NULL ? out->groups : NULL, out != NULL ? out->groups_count : 0) {
+    FOR_EACH (g, out != nullptr ? out->groups : nullptr, out != nullptr ? out->groups_count : 0) {
         struct copied_queue *q = map_find(all, g->group_id);
-        if (q != NULL && (g->error_code == ERR_NONE || g->error_code == ERR_GROUP_ID_NOT_FOUND))
+        if (q != nullptr && (g->error_code == ERR_NONE || g->error_code == ERR_GROUP_ID_NOT_FOUND))
             q->starts = g;
         else
             task_denied(task, g->error_code,
@@ -181,10 +182,10 @@ static void watermarks_read(struct mirror_task *task, struct map *all, struct pr
     int32_t count = 0;
     MAP_FOR_EACH (entry, all) {
         const struct copied_queue *q = entry->value;
-        for (int32_t i = 0; q->starts != NULL && i < q->starts->topics_count; i++) {
+        for (int32_t i = 0; q->starts != nullptr && i < q->starts->topics_count; i++) {
             const struct image_topic *topic =
                 image_find_topic(task->img, q->starts->topics[i].topic_name);
-            if (task_owns(task, topic) && map_put(&seen, topic->name, task) == NULL)
+            if (task_owns(task, topic) && map_put(&seen, topic->name, task) == nullptr)
                 topics[count++] = topic;
         }
     }
@@ -203,24 +204,25 @@ static void start_compare(struct mirror_task *task, struct copied_queue *q,
     int32_t index = there->partition_index;
     const struct image_share *row = image_find_share(task->img, q->source.id, topic->id, index);
     const struct mirror_progress_partition *p = progress_find(progress, topic->id, index);
-    int64_t start =
-        bounds_group_offset(topic, index, there->start_offset, p != NULL ? p->high_watermark : -1);
+    int64_t start = bounds_group_offset(topic, index, there->start_offset,
+                                        p != nullptr ? p->high_watermark : -1);
     bool follows = topic_is_mirrored(topic);
-    if (image_find_partition(topic, index) == NULL) {
+    if (image_find_partition(topic, index) == nullptr) {
         q->doubtful = true;
         return;
     }
-    q->unknown = q->unknown || there->error_code != ERR_NONE || (follows && p == NULL);
-    q->behind = q->behind || (follows && start < there->start_offset && (p == NULL || p->lag != 0));
+    q->unknown = q->unknown || there->error_code != ERR_NONE || (follows && p == nullptr);
+    q->behind =
+        q->behind || (follows && start < there->start_offset && (p == nullptr || p->lag != 0));
     if (there->error_code != ERR_NONE || start < 0)
         return;
     struct image_share place = {q->source.id, topic->id, .partition = index};
     struct queue_mark mark = follows ? queue_mark_get(task, &place) : QUEUE_MARK_NONE;
-    int64_t here = row != NULL ? row->start_offset : -1;
+    int64_t here = row != nullptr ? row->start_offset : -1;
     bool is_copy = q->here.is_copy || !q->here.exists;
     /* A start that was reached once is not taken again. That would undo a redrive here. */
-    bool further =
-        follows && (row == NULL || (!q->here.has_members && start > here && start > mark.reached));
+    bool further = follows && (row == nullptr ||
+                               (!q->here.has_members && start > here && start > mark.reached));
     if (start != here && (is_copy || further))
         q->put.shares[q->put.shares_count++] = (struct command_share){
             topic->id, index, state_partition_choose(task->img, topic, index), start};
@@ -228,8 +230,8 @@ static void start_compare(struct mirror_task *task, struct copied_queue *q,
         q->overtaken = true;
     /* A copy's row is its mark, until its first member is let in. */
     if (is_copy)
-        mark = q->waiting != NULL && !q->source.has_members ? (struct queue_mark){start, -1}
-                                                            : QUEUE_MARK_NONE;
+        mark = q->waiting != nullptr && !q->source.has_members ? (struct queue_mark){start, -1}
+                                                               : QUEUE_MARK_NONE;
     else /* `start` may be low only because the copy of the records is behind */
         mark = queue_mark_next(mark, MAX(start, MIN(there->start_offset, mark.reached)),
                                further ? start : here);
@@ -251,7 +253,7 @@ static void queue_compare(struct mirror_task *task, struct copied_queue *q,
         bool ours = task_owns(task, topic) && pair_copies_offsets(topic) &&
                     (uuid_is_zero(t->topic_id) || choice_is_source(topic, t->topic_id));
         q->reads_ours = q->reads_ours || ours;
-        q->doubtful = q->doubtful || (topic == NULL && topics_choose(task, t->topic_name));
+        q->doubtful = q->doubtful || (topic == nullptr && topics_choose(task, t->topic_name));
         FOR_EACH (p, t->partitions, ours ? t->partitions_count : 0)
             start_compare(task, q, topic, p, progress);
     }
@@ -277,7 +279,7 @@ static void deleted_follow(struct mirror_task *task, const struct copied_queue *
         map_put(&seen, t->topic_name, task);
     FOR_EACH (row, rows, count) {
         const struct image_topic *topic = image_find_topic_by_id(task->img, row->topic_id);
-        if (is_following(topic, task->name) && map_put(&seen, topic->name, task) == NULL)
+        if (is_following(topic, task->name) && map_put(&seen, topic->name, task) == nullptr)
             gone[gone_count++] = topic;
     }
     map_deinit(&seen);
@@ -299,8 +301,8 @@ static bool group_create(struct mirror_task *task, struct copied_queue *q)
                       : id.size > GROUP_ID_MAX   ? "its id is too long"
                       : offsets_are_ours(task->parts, id, false)
                           ? "another kind of group has its id here"
-                          : NULL;
-    if (why != NULL)
+                          : nullptr;
+    if (why != nullptr)
         return task_problem(task, "Share group " SLICE_FMT " is not copied, because %s.",
                             SLICE_ARG(id), why);
     group_share_init(&g);
@@ -327,12 +329,13 @@ static void queue_write(struct mirror_task *task, struct copied_queue *q)
 
 static const char *wait_reason(const struct copied_queue *q)
 {
-    if (q->starts == NULL)
+    if (q->starts == nullptr)
         return "the source does not give its offsets";
     if (q->source.has_members && (q->reads_ours || q->starts->topics_count == 0))
         return "it has members at the source";
-    return q->unknown || q->behind || (q->doubtful && q->waiting->waited_ms < PATIENCE_MS) ? NOT_YET
-                                                                                           : NULL;
+    return q->unknown || q->behind || (q->doubtful && q->waiting->waited_ms < PATIENCE_MS)
+               ? NOT_YET
+               : nullptr;
 }
 
 /* The settings are here before a new queue is, and before its members come. */
@@ -346,7 +349,7 @@ static void source_read(struct mirror_task *task, struct map *all)
         if (q->source.broker >= 0)
             broker_ask(task, all, q->source.broker);
         (void)image_shares_of(task->img, q->source.id, &rows);
-        if (q->starts != NULL && (rows == 0 || q->waiting != NULL))
+        if (q->starts != nullptr && (rows == 0 || q->waiting != nullptr))
             new[count++] = q->source.id;
     }
     (void)group_settings_copy(task, new, count);
@@ -363,14 +366,14 @@ bool queue_starts_copy(struct mirror_task *task, const struct queues_round *roun
     unlisted_add(task, &all, round->reached);
     FOR_EACH (w, round->waiting, round->waiting_count) {
         struct copied_queue *q = w->open ? map_remove(&all, w->id) : map_find(&all, w->id);
-        if (q != NULL)
+        if (q != nullptr)
             q->waiting = w;
     }
     source_read(task, &all);
     watermarks_read(task, &all, &progress);
     MAP_FOR_EACH (entry, &all) {
         struct copied_queue *q = entry->value;
-        q->unknown = q->starts == NULL || !is_coordinated(task, q->source.id) ||
+        q->unknown = q->starts == nullptr || !is_coordinated(task, q->source.id) ||
                      !slice_is_null(ledger_get(task, LEDGER_MEMBERS, q->source.id));
         if (!q->unknown) {
             queue_compare(task, q, &progress);
@@ -384,7 +387,7 @@ bool queue_starts_copy(struct mirror_task *task, const struct queues_round *roun
         const struct copied_queue *q = entry->value;
         if (!q->here.is_copy)
             (void)queue_marks_tell(task, (struct marks_scope){.group = q->source.id});
-        if (q->waiting != NULL && q->waiting->held == NULL)
+        if (q->waiting != nullptr && q->waiting->held == nullptr)
             q->waiting->held = written ? wait_reason(q) : NOT_YET;
     }
     progress_deinit(&progress);
@@ -400,7 +403,7 @@ void queue_starts_seek(struct mirror_task *task, struct queue_sought *all, int32
     struct map groups = {0};
     size_t said = task->findings.count;
     FOR_EACH (it, all, count) {
-        if (!is_chosen(task, it->group) || map_find(&groups, it->group) != NULL)
+        if (!is_chosen(task, it->group) || map_find(&groups, it->group) != nullptr)
             continue;
         ids[groups.count] = it->group;
         queue_add(task, &groups, (struct source_queue){it->group, .broker = -1});
@@ -408,9 +411,11 @@ void queue_starts_seek(struct mirror_task *task, struct queue_sought *all, int32
     coordinators_find(task, &groups, ids, groups.count);
     FOR_EACH (it, all, count) {
         const struct copied_queue *q = map_find(&groups, it->group);
-        if (q != NULL && q->source.broker >= 0)
+        if (q != nullptr && q->source.broker >= 0)
             broker_ask(task, &groups, q->source.broker);
-        it->answer = q == NULL ? QUEUE_FOUND : q->starts == NULL ? QUEUE_UNSEEN : QUEUE_MISSING;
+        it->answer = q == nullptr           ? QUEUE_FOUND
+                     : q->starts == nullptr ? QUEUE_UNSEEN
+                                            : QUEUE_MISSING;
         for (int32_t i = 0; it->answer == QUEUE_MISSING && i < q->starts->topics_count; i++)
             if (slice_equal(q->starts->topics[i].topic_name, it->topic->name))
                 it->answer = QUEUE_FOUND;
@@ -467,7 +472,7 @@ static void group_lower(struct mirror_task *task, const struct image_share *rows
     FOR_EACH (row, rows, count) {
         const struct command_mirrored *t = map_find(ends, MAP_KEY(row->topic_id));
         int64_t start = is_copy ? earlier[row - rows] : row->start_offset;
-        if (t != NULL && row->partition < t->ends_count && start >= 0)
+        if (t != nullptr && row->partition < t->ends_count && start >= 0)
             c.shares[c.shares_count++] =
                 (struct command_share){row->topic_id, row->partition, row->state_partition,
                                        MIN(start, t->ends[row->partition].offset)};
@@ -487,10 +492,11 @@ static bool groups_lower(struct mirror_task *task, const struct command_mirrored
         map_put(&by_id, MAP_KEY(t->topic_id), (void *)t);
     for (int i = 0; i < all; i++)
         earlier[i] = rows[i].start_offset;
-    FOR_EACH (q, point != NULL ? point->queues : NULL, point != NULL ? point->queues_count : 0) {
+    FOR_EACH (q, point != nullptr ? point->queues : nullptr,
+              point != nullptr ? point->queues_count : 0) {
         const struct image_share *row =
             image_find_share(task->img, q->group, q->topic_id, q->partition);
-        if (row != NULL)
+        if (row != nullptr)
             earlier[row - rows] = MIN(row->start_offset, q->start_offset);
     }
     for (int i = 0; count > 0 && i < all; i += some) {

@@ -42,7 +42,7 @@ const struct describe_configs_result **settings_ask(struct mirror_task *task,
                                                                  .configuration_keys_count = -1};
         const struct describe_configs_response *out =
             task_ask(task, SOURCE_ANY, API_DESCRIBE_CONFIGS, &in);
-        if (out == NULL)
+        if (out == nullptr)
             break;
         FOR_EACH (r, out->results, out->results_count) {
             for (int32_t i = from; r->error_code == ERR_NONE && i < from + in.resources_count; i++)
@@ -77,8 +77,8 @@ static bool is_wanted(struct mirror_task *task, const struct image_topic *topic,
         slice_equals_text(it->name, "max.message.bytes") && slice_equals_text(it->value, "0");
     if (slice_is_null(it->value) || is_fence || begins_with_any(it->name, OWN, ARRAY_COUNT(OWN)))
         return false;
-    if (config == NULL || !topic_config_allows(config, it->value)) {
-        if (config != NULL || it->config_source != CONFIG_SOURCE_DEFAULT)
+    if (config == nullptr || !topic_config_allows(config, it->value)) {
+        if (config != nullptr || it->config_source != CONFIG_SOURCE_DEFAULT)
             task_note(task,
                       "Topic " SLICE_FMT " has " SLICE_FMT "=" SLICE_FMT
                       ", which does not exist here.",
@@ -86,7 +86,8 @@ static bool is_wanted(struct mirror_task *task, const struct image_topic *topic,
         return false;
     }
     /* After the promotion, the topic would refuse every record. */
-    if (validation_is_switch(it->name, it->value) && schemas_contexts(task->img, NULL) == NULL) {
+    if (validation_is_switch(it->name, it->value) &&
+        schemas_contexts(task->img, nullptr) == nullptr) {
         task_note(task,
                   "Topic " SLICE_FMT " has " SLICE_FMT
                   "=true, which is not copied while the registry here has no schemas.",
@@ -118,7 +119,7 @@ struct image_config *settings_wanted(struct mirror_task *task, const struct imag
                 wanted[(*count)++] = (struct image_config){it.name, it.value};
         }
     }
-    if (topic == NULL)
+    if (topic == nullptr)
         tier_settings_add(task, source, wanted, count);
     return wanted;
 }
@@ -159,8 +160,8 @@ bool settings_copy(struct mirror_task *task, const struct image_topic **topics, 
     const struct describe_configs_result **sources = settings_ask(task, names, count);
     const bool *same = topics_confirm(task, topics, count);
     for (int32_t i = 0; i < count; i++) {
-        all = all && sources[i] != NULL && same[i];
-        if (sources[i] != NULL && same[i])
+        all = all && sources[i] != nullptr && same[i];
+        if (sources[i] != nullptr && same[i])
             topic_follow(task, topics[i], sources[i]);
     }
     return task_wait(task) && all;

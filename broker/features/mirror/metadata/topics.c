@@ -17,24 +17,25 @@ const struct metadata_response *topics_ask(struct mirror_task *task,
     for (int32_t i = 0; i < count; i++)
         in.topics[i].name = topics[i]->name;
     const struct metadata_response *m = task_ask(task, SOURCE_ANY, API_METADATA, &in);
-    if (m == NULL || m->brokers_count > 0)
+    if (m == nullptr || m->brokers_count > 0)
         return m;
     task_problem(task, "The source names no broker.");
-    return NULL;
+    return nullptr;
 }
 
 const bool *topics_confirm(struct mirror_task *task, const struct image_topic **topics,
                            int32_t count)
 {
-    const struct metadata_response *m = count > 0 ? topics_ask(task, topics, count, false) : NULL;
+    const struct metadata_response *m =
+        count > 0 ? topics_ask(task, topics, count, false) : nullptr;
     bool *same = TASK_ARRAY(task, bool, count);
     struct map by_name = {0};
-    FOR_EACH (source, m != NULL ? m->topics : NULL, m != NULL ? m->topics_count : 0)
+    FOR_EACH (source, m != nullptr ? m->topics : nullptr, m != nullptr ? m->topics_count : 0)
         if (source->error_code == ERR_NONE)
             map_put(&by_name, source->name, source);
     for (int32_t i = 0; i < count; i++) {
         const struct metadata_topic_result *source = map_find(&by_name, topics[i]->name);
-        same[i] = source != NULL && choice_is_source(topics[i], source->topic_id);
+        same[i] = source != nullptr && choice_is_source(topics[i], source->topic_id);
     }
     map_deinit(&by_name);
     return same;
@@ -102,13 +103,13 @@ static bool create_all(struct mirror_task *task, const struct metadata_topic_res
         struct mirror_topic c = command_of(task, sources[i]);
         struct uuid *id = &c.create.topic_id;
         char reason[200];
-        all = all && settings[i] != NULL;
-        if (settings[i] == NULL)
+        all = all && settings[i] != nullptr;
+        if (settings[i] == nullptr)
             continue;
-        if (uuid_is_zero(*id) || map_find(&removed, MAP_KEY(*id)) != NULL ||
+        if (uuid_is_zero(*id) || map_find(&removed, MAP_KEY(*id)) != nullptr ||
             image_keeps_topic(task->img, *id))
             *id = rng_system_uuid();
-        c.create.configs = settings_wanted(task, NULL, settings[i], &c.create.configs_count);
+        c.create.configs = settings_wanted(task, nullptr, settings[i], &c.create.configs_count);
         if (metadata_check_create_topic(task->img, &c.create, reason) != ERR_NONE)
             all = task_problem(task, "Topic " SLICE_FMT " cannot be created here: %s",
                                SLICE_ARG(names[i]), reason);
@@ -167,9 +168,9 @@ bool topics_copy(struct mirror_task *task, const struct metadata_response *m)
             (!task_owns(task, topic) &&
              (source->is_internal || !topics_choose(task, source->name))))
             continue;
-        if (topic != NULL && (!over || task_owns(task, topic)))
+        if (topic != nullptr && (!over || task_owns(task, topic)))
             all = existing_follow(task, topic, source) && all;
-        else if (topic != NULL || was_promoted(task, source))
+        else if (topic != nullptr || was_promoted(task, source))
             continue;
         else if (over)
             task_note(task,

@@ -22,7 +22,7 @@ static bool is_other_user(const struct mirror_task *task, const struct alter_mir
     struct scram_credential old;
     if (image_scram_credential(task->img, u->name, u->mechanism, &old))
         return !slice_equal(old.stored_key, u->stored_key);
-    return map_find(same, u->name) == NULL &&
+    return map_find(same, u->name) == nullptr &&
            image_scram_credential(task->img, u->name, SCRAM_SHA_256 + SCRAM_SHA_512 - u->mechanism,
                                   &old);
 }
@@ -82,10 +82,10 @@ int users_missing(struct mirror_task *task, bool is_problem)
     struct scram_credential known;
     struct buffer names = {0};
     int count = 0;
-    if (out != NULL && out->error_code != ERR_NONE)
+    if (out != nullptr && out->error_code != ERR_NONE)
         task_note(task, "The source does not name its SCRAM users: %s.",
                   error_name(out->error_code));
-    if (out == NULL || out->error_code != ERR_NONE)
+    if (out == nullptr || out->error_code != ERR_NONE)
         return -1;
     FOR_EACH (user, out->results, out->results_count) {
         bool lacks = false;

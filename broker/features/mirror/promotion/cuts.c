@@ -16,19 +16,19 @@ int64_t *cuts_find(struct mirror_task *task, const struct image_topic *topic,
         task->name, .epochs = TASK_ARRAY(task, struct mirror_progress_epoch, count)};
     for (int32_t i = 0; i < count; i++) {
         const struct mirror_progress_partition *p = progress_find(progress, topic->id, i);
-        cuts[i] = p != NULL ? MIN(p->end, ends[i].offset) : -1;
-        if (p != NULL && ends[i].epoch >= 0 && p->last_epoch > ends[i].epoch)
+        cuts[i] = p != nullptr ? MIN(p->end, ends[i].offset) : -1;
+        if (p != nullptr && ends[i].epoch >= 0 && p->last_epoch > ends[i].epoch)
             in.epochs[in.epochs_count++] =
                 (struct mirror_progress_epoch){topic->id, i, ends[i].epoch};
     }
     FOR_EACH (b, progress->brokers, in.epochs_count > 0 ? progress->count : 0) {
         struct question q = {b->broker, .in = &in};
-        task_ask_peers(task, API_MIRROR_PROGRESS, &q, b->out != NULL);
+        task_ask_peers(task, API_MIRROR_PROGRESS, &q, b->out != nullptr);
         const struct mirror_progress_response *out = q.out;
         for (int32_t k = 0; k < in.epochs_count; k++) {
             int32_t i = in.epochs[k].index;
             if (topic->partitions[i].leader == b->broker)
-                cuts[i] = out != NULL && k < out->epoch_ends_count
+                cuts[i] = out != nullptr && k < out->epoch_ends_count
                               ? MIN(cuts[i], out->epoch_ends[k])
                               : -1;
         }
@@ -57,29 +57,29 @@ struct peek *cuts_peek(struct mirror_task *task, const struct image_topic *topic
                        const struct command_mirror_end *ends)
 {
     const struct metadata_response *m = topics_ask(task, &topic, 1, false);
-    if (m == NULL || m->topics_count != 1)
-        return NULL;
+    if (m == nullptr || m->topics_count != 1)
+        return nullptr;
     struct peek *all = TASK_ARRAY(task, struct peek, topic->partitions_count);
     struct question *asked = TASK_ARRAY(task, struct question, m->topics->partitions_count);
     size_t count = 0;
     FOR_EACH (p, m->topics->partitions, m->topics->partitions_count) {
         int32_t i = p->partition_index;
-        if (image_find_partition(topic, i) == NULL)
+        if (image_find_partition(topic, i) == nullptr)
             continue;
         all[i].leader_epoch = p->leader_epoch;
         asked[count++] =
             (struct question){p->leader_id, .in = peek_request(task, topic->name, i, &ends[i])};
     }
     if (!task_ask_all(task, API_FETCH, asked, count))
-        return NULL;
+        return nullptr;
     FOR_EACH (q, asked, count) {
         const struct fetch_response *out = q->out;
         if (out->responses_count != 1 || out->responses->partitions_count != 1)
-            return NULL;
+            return nullptr;
         const struct fetch_partition_result *p = out->responses->partitions;
         if (p->error_code != ERR_NONE && p->error_code != ERR_OFFSET_OUT_OF_RANGE) {
             task_denied(task, p->error_code, "its records", "READ on the topics");
-            return NULL;
+            return nullptr;
         }
         all[((const struct fetch_request *)q->in)->topics->partitions->partition].answer = p;
     }
@@ -98,7 +98,7 @@ static bool has_tier(const struct image *img, const struct image_topic *topic)
  * any transaction that the failover has ended counts. */
 static bool ended_a_transaction(const struct fetch_partition_result *p, int64_t end_offset)
 {
-    if (p == NULL || p->error_code != ERR_NONE || p->diverging_epoch.epoch >= 0 ||
+    if (p == nullptr || p->error_code != ERR_NONE || p->diverging_epoch.epoch >= 0 ||
         p->last_stable_offset < end_offset)
         return true;
     FOR_EACH (t, p->aborted_transactions, p->aborted_transactions_count)
@@ -112,14 +112,14 @@ static bool tier_check(struct mirror_task *task, const struct image_topic *topic
                        const struct cut_plan *plan, const char **why)
 {
     const struct peek *there = cuts_peek(task, topic, plan->ends.ends);
-    for (int32_t i = 0; there != NULL && i < topic->partitions_count; i++) {
+    for (int32_t i = 0; there != nullptr && i < topic->partitions_count; i++) {
         const struct image_tier *tier = topic->partitions[i].tier;
         int64_t end = plan->ends.ends[i].offset;
-        if ((tier != NULL && tier->end_offset > end) || plan->kept.ends[i].offset < end ||
+        if ((tier != nullptr && tier->end_offset > end) || plan->kept.ends[i].offset < end ||
             ended_a_transaction(there[i].answer, end))
             *why = "the store may have records that must be cut";
     }
-    return there != NULL;
+    return there != nullptr;
 }
 
 bool cuts_can_set_aside(const struct mirror_task *task, const struct image_topic *topic)
@@ -152,12 +152,12 @@ static const char *ends_take(const struct image_topic *topic,
                              const struct mirror_facts_topic *theirs, bool restored,
                              struct command_mirror_end *ends)
 {
-    const char *why = NULL;
+    const char *why = nullptr;
     for (int32_t i = 0; i < topic->partitions_count; i++) {
         const struct mirror_facts_partition *p =
-            i < theirs->partitions_count ? &theirs->partitions[i] : NULL;
+            i < theirs->partitions_count ? &theirs->partitions[i] : nullptr;
         int32_t epoch = topic->partitions[i].leader_epoch;
-        if (p == NULL || p->own_epoch == 0) {
+        if (p == nullptr || p->own_epoch == 0) {
             why = "it has got partitions that were never copied";
             continue;
         }
@@ -198,15 +198,15 @@ bool cuts_plan(struct mirror_task *task, const struct image_topic *topic,
         return task_problem(task,
                             "Topic " SLICE_FMT " has partitions without a working leader here.",
                             SLICE_ARG(topic->name));
-    if (why == NULL && tiered && out->removed > 0 && !tier_check(task, topic, out, &why))
+    if (why == nullptr && tiered && out->removed > 0 && !tier_check(task, topic, out, &why))
         return false;
     out->uncounted = uncounted;
     out->anew = why;
-    if (out->removed > 0 && why == NULL)
+    if (out->removed > 0 && why == nullptr)
         task_note(task,
                   "Topic " SLICE_FMT
                   " has %lld offsets that the other cluster never got. Each replica sets "
                   "them aside, in a folder that ends with -stray.",
                   SLICE_ARG(topic->name), (long long)out->removed);
-    return why == NULL || anew_tell(task, topic, out->removed, why);
+    return why == nullptr || anew_tell(task, topic, out->removed, why);
 }

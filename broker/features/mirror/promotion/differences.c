@@ -40,7 +40,7 @@ static enum error_code ask(void *arg, const struct compare_question *asked, stru
     if (asked->broker == COMPARE_ANY_BROKER)
         q.broker = asked->side == AT_SOURCE ? SOURCE_ANY : broker_here(task);
     (asked->side == AT_SOURCE ? task_ask_quietly : task_ask_peers)(task, asked->api_key, &q, 1);
-    if (q.out == NULL)
+    if (q.out == nullptr)
         return q.unserved ? ERR_UNSUPPORTED_VERSION : ERR_NETWORK_EXCEPTION;
     memcpy(out, q.out, api_find(asked->api_key)->response.struct_size);
     return ERR_NONE;
@@ -51,11 +51,11 @@ static const struct mirror_facts_page *get(void *arg, const struct slice *paths,
 {
     struct asker *a = arg;
     struct buffer why = {0};
-    if (a->registry == NULL)
+    if (a->registry == nullptr)
         a->registry = listing_connect(a->task, &why);
     const struct mirror_facts_page *pages =
-        a->registry != NULL ? sr_pages_get(sr_remote_client(a->registry), paths, *count, arena)
-                            : sr_pages_fail(buffer_slice(&why), count, arena);
+        a->registry != nullptr ? sr_pages_get(sr_remote_client(a->registry), paths, *count, arena)
+                               : sr_pages_fail(buffer_slice(&why), count, arena);
     buffer_deinit(&why);
     return pages;
 }
@@ -87,7 +87,7 @@ static void copies_freshen(struct mirror_task *task, const struct alter_mirror_r
     FOR_EACH (name, in->topics, in->topics_count)
         map_put(&named, *name, task);
     FOR_EACH (topic, topics, task_is_paused(task) ? 0 : count)
-        if (named.count == 0 || map_find(&named, (*topic)->name) != NULL)
+        if (named.count == 0 || map_find(&named, (*topic)->name) != nullptr)
             topics[chosen++] = *topic;
     map_deinit(&named);
     (void)settings_copy(task, topics, chosen);
@@ -113,7 +113,7 @@ static bool is_open(const struct config *c)
         if (l->security_protocol == SECURITY_SASL_PLAINTEXT ||
             l->security_protocol == SECURITY_SASL_SSL)
             return false;
-    return config_text(c, CONFIG_AUTHORIZER) == NULL;
+    return config_text(c, CONFIG_AUTHORIZER) == nullptr;
 }
 
 /* The task must have asked its source before, so that it knows its user. */
@@ -157,7 +157,7 @@ static bool marks_tell(struct mirror_task *task, const struct alter_mirror_reque
 void differences_tell(struct mirror_task *task, const struct alter_mirror_request *in)
 {
     int32_t count;
-    if (topics_ask(task, NULL, 0, false) == NULL)
+    if (topics_ask(task, nullptr, 0, false) == nullptr)
         return;
     const struct mirror_finding *all = compare(task, in, &count);
     findings_tell(task, all, count);

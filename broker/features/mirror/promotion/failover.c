@@ -30,10 +30,10 @@ static void losses_tell(struct mirror_task *task, const struct image_topic *topi
     bool known = copied;
     for (int32_t i = 0; i < topic->partitions_count; i++) {
         const struct mirror_progress_partition *p = progress_find(progress, topic->id, i);
-        known = known && p != NULL && p->lag >= 0;
-        if (p == NULL)
+        known = known && p != nullptr && p->lag >= 0;
+        if (p == nullptr)
             continue;
-        int64_t end = ends != NULL ? MAX(ends[i], p->end) : p->end;
+        int64_t end = ends != nullptr ? MAX(ends[i], p->end) : p->end;
         lag += MAX(MIN(p->source_end - end, INT32_MAX), 0);
         lag_ms = MAX(lag_ms, p->lag_ms);
         if (p->lag >= 0)
@@ -75,10 +75,10 @@ static void plan_divide(struct mirror_task *task, const struct image_topic **top
 {
     *p = (struct plan){TASK_ARRAY(task, const struct image_topic *, count),
                        TASK_ARRAY(task, const struct image_topic *, count),
-                       point != NULL ? failover_point_cuts(task, point, topics, count) : NULL,
+                       point != nullptr ? failover_point_cuts(task, point, topics, count) : nullptr,
                        .losses = p->losses};
     for (int32_t i = 0; i < count; i++) {
-        if (point != NULL && p->ends[i].ends_count > 0) {
+        if (point != nullptr && p->ends[i].ends_count > 0) {
             p->ends[p->cut_count] = p->ends[i];
             p->cut[p->cut_count++] = topics[i];
         } else {
@@ -93,13 +93,13 @@ static struct plan plan_make(struct mirror_task *task, const struct image_topic 
 {
     struct plan p = {.losses.lag_ms = INT64_MAX};
     plan_divide(task, topics, count, point, &p);
-    if (point != NULL)
+    if (point != nullptr)
         failover_point_tell(task, progress);
     FOR_EACH (topic, p.cut, p.cut_count)
-        losses_tell(task, *topic, progress, true, NULL, &p.losses);
+        losses_tell(task, *topic, progress, true, nullptr, &p.losses);
     FOR_EACH (topic, p.whole, p.whole_count) {
-        losses_tell(task, *topic, progress, false, NULL, &p.losses);
-        if (point != NULL)
+        losses_tell(task, *topic, progress, false, nullptr, &p.losses);
+        if (point != nullptr)
             task_note(task,
                       "Topic " SLICE_FMT
                       " was stopped, so it is not in the failover point. It keeps its records, "
@@ -107,7 +107,7 @@ static struct plan plan_make(struct mirror_task *task, const struct image_topic 
                       SLICE_ARG((*topic)->name));
     }
     /* The leaders may have gone on copying while the controller could not reach the source. */
-    if (point != NULL)
+    if (point != nullptr)
         p.age_ms = MAX(point->heard_ms - point->taken_ms,
                        failover_point_age_ms(task, point, progress) - p.losses.lag_ms);
     return p;
@@ -134,8 +134,8 @@ static bool totals_tell(struct mirror_task *task, const struct mirror_facts_resp
         for (int32_t i = 0; i < p->ends[at].ends_count; i++) {
             const struct mirror_progress_partition *here =
                 progress_find(&progress, p->cut[at]->id, i);
-            uncounted = uncounted || here == NULL;
-            removed += here != NULL ? MAX(here->end - p->ends[at].ends[i].offset, 0) : 0;
+            uncounted = uncounted || here == nullptr;
+            removed += here != nullptr ? MAX(here->end - p->ends[at].ends[i].offset, 0) : 0;
         }
         sum->removed += removed;
         sum->uncounted = sum->uncounted || uncounted;
@@ -172,7 +172,7 @@ static bool go_back(struct mirror_task *task, const struct image_topic **topics,
         return false;
     brokers_await(task);
     const struct mirror_facts_response *point = failover_point_read(task);
-    if (point == NULL)
+    if (point == nullptr)
         return false;
     plan_divide(task, topics, count, point, p);
     if (!totals_tell(task, point, p) ||
@@ -195,7 +195,7 @@ static const int64_t *copied_ends(struct mirror_task *task, const struct image_t
     for (int32_t i = 0; i < topic->partitions_count; i++) {
         const struct mirror_progress_partition *p = progress_find(before, topic->id, i);
         ends[i] = (struct command_mirror_end){.offset = -1, .epoch = -1};
-        if (p != NULL && p->end < p->source_end)
+        if (p != nullptr && p->end < p->source_end)
             ends[i] = (struct command_mirror_end){
                 .offset = p->source_end, .epoch = topic_mirror_partition(topic, i).own_epoch - 1};
     }
@@ -214,11 +214,11 @@ static void lack_tell_again(struct mirror_task *task, struct plan *p, const stru
     FOR_EACH (topic, p->whole, p->whole_count) {
         const struct image_topic *promoted = image_find_topic_by_id(task->img, (*topic)->id);
         losses_tell(task, *topic, before, false,
-                    promoted != NULL ? copied_ends(task, promoted, before, &now) : NULL,
+                    promoted != nullptr ? copied_ends(task, promoted, before, &now) : nullptr,
                     &p->losses);
     }
     progress_deinit(&now);
-    (void)totals_tell(task, NULL, p);
+    (void)totals_tell(task, nullptr, p);
 }
 
 static void findings_drop(struct mirror_task *task, size_t from, size_t to)
@@ -262,7 +262,7 @@ static bool fail_over(struct mirror_task *task, const struct image_topic **topic
                                                .reason = FAILOVER_REASON});
     if (!task_wait(task))
         return false;
-    if (point == NULL && p.losses.lacking > 0) {
+    if (point == nullptr && p.losses.lacking > 0) {
         findings_drop(task, begun, counted);
         lack_tell_again(task, &p, progress);
     }
@@ -272,8 +272,9 @@ static bool fail_over(struct mirror_task *task, const struct image_topic **topic
 bool sites_failover(struct mirror_task *task, const struct image_topic **topics, int32_t count,
                     struct failover how)
 {
-    const struct mirror_facts_response *point = how.consistent ? failover_point_read(task) : NULL;
-    if (how.consistent && point == NULL)
+    const struct mirror_facts_response *point =
+        how.consistent ? failover_point_read(task) : nullptr;
+    if (how.consistent && point == nullptr)
         return false;
     struct slice *names = TASK_ARRAY(task, struct slice, count);
     for (int32_t i = 0; i < count; i++)

@@ -38,12 +38,12 @@ static bool ending_await(struct taking *t)
         const struct mirror_facts_response *now =
             facts_ask(t->task, (struct mirror_facts_request){.wants_ending = true});
         bool waits = false;
-        if (now == NULL)
+        if (now == nullptr)
             return false;
         FOR_EACH (it, now->transactions, now->transactions_count) {
             const struct mirror_facts_transaction *then =
                 map_find(&t->txns, MAP_KEY(it->producer_id));
-            waits = waits || (then != NULL && then->state == TXN_PREPARE_COMMIT &&
+            waits = waits || (then != nullptr && then->state == TXN_PREPARE_COMMIT &&
                               it->state == TXN_PREPARE_COMMIT && then->start_ms == it->start_ms &&
                               then->epoch == it->epoch);
         }
@@ -61,8 +61,8 @@ static bool is_later(const struct taking *t, const struct batch_header *h)
 {
     const struct mirror_facts_transaction *then = map_find(&t->txns, MAP_KEY(h->producer_id));
     int64_t start_ms = batch_txn_start_ms(h);
-    if (then == NULL || h->producer_epoch != then->epoch)
-        return then == NULL || h->producer_epoch > then->epoch;
+    if (then == nullptr || h->producer_epoch != then->epoch)
+        return then == nullptr || h->producer_epoch > then->epoch;
     return start_ms > then->start_ms ||
            (start_ms >= 0 && start_ms == then->start_ms && then->state == TXN_ONGOING);
 }
@@ -116,21 +116,21 @@ static const struct fetch_request *request_make(struct taking *t, int32_t broker
         }
         in->topics_count += asked->partitions_count > 0;
     }
-    return in->topics_count > 0 ? in : NULL;
+    return in->topics_count > 0 ? in : nullptr;
 }
 
 static bool broker_scan(struct taking *t, int32_t broker)
 {
-    for (const struct fetch_request *in; (in = request_make(t, broker)) != NULL;) {
+    for (const struct fetch_request *in; (in = request_make(t, broker)) != nullptr;) {
         const struct fetch_response *out = task_ask(t->task, broker, API_FETCH, in);
         bool moved = false;
-        if (out == NULL)
+        if (out == nullptr)
             return false;
         FOR_EACH (topic, out->responses, out->responses_count) {
             struct scan *scans = map_find(&t->scans, topic->topic);
-            FOR_EACH (p, topic->partitions, scans != NULL ? topic->partitions_count : 0) {
+            FOR_EACH (p, topic->partitions, scans != nullptr ? topic->partitions_count : 0) {
                 if (image_find_partition(image_find_topic(t->task->img, topic->topic),
-                                         p->partition_index) != NULL)
+                                         p->partition_index) != nullptr)
                     moved = batches_see(t, &scans[p->partition_index], p->records.bytes) || moved;
                 t->scanned_bytes += p->records.bytes.size;
             }
@@ -162,7 +162,7 @@ static bool scans_begin(struct taking *t, const struct image_topic *topic,
     for (int32_t i = 0; known && i < count; i++) {
         const struct metadata_partition *source = &after->topic->partitions[i];
         int32_t index = source->partition_index;
-        known = index >= 0 && index < count && scans[index].source == NULL &&
+        known = index >= 0 && index < count && scans[index].source == nullptr &&
                 before->offsets[index] >= 0 && after->offsets[index] >= before->offsets[index];
         if (!known)
             break;
@@ -183,8 +183,8 @@ static void offsets_keep(struct taking *t, const struct mirror_facts_response *m
     struct mirror_facts_response *point = t->point;
     point->offsets = TASK_ARRAY(t->task, struct mirror_facts_offset, moment->offsets_count);
     FOR_EACH (o, moment->offsets, task_copies(t->task, "groups") ? moment->offsets_count : 0)
-        if (map_find(&t->scans, o->topic) != NULL &&
-            (t->task->groups == NULL || regex_matches(t->task->groups, o->group)))
+        if (map_find(&t->scans, o->topic) != nullptr &&
+            (t->task->groups == nullptr || regex_matches(t->task->groups, o->group)))
             point->offsets[point->offsets_count++] = *o;
 }
 
@@ -192,19 +192,19 @@ static bool take(struct taking *t, const struct image_topic **topics, int32_t co
 {
     struct mirror_task *task = t->task;
     const struct metadata_response *m = topics_ask(task, topics, count, false);
-    if (m == NULL)
+    if (m == nullptr)
         return false;
     const struct source_ends *starts = source_starts_read(task, m, topics, count);
     const struct source_ends *before = source_ends_read(task, m, topics, count, false);
     const struct mirror_facts_response *moment =
         facts_ask(task, (struct mirror_facts_request){.wants_transactions = true});
-    if (moment == NULL)
+    if (moment == nullptr)
         return false;
     FOR_EACH (it, moment->transactions, moment->transactions_count)
         map_put(&t->txns, MAP_KEY(it->producer_id), it);
     bool good = ending_await(t);
     m = topics_ask(task, topics, count, false); /* a topic may have been created anew */
-    if (m == NULL)
+    if (m == nullptr)
         return false;
     const struct source_ends *after = source_ends_read(task, m, topics, count, false);
     for (int32_t i = 0; good && i < count; i++)
@@ -231,5 +231,5 @@ struct mirror_facts_response *failover_point_take(struct mirror_task *task,
     }
     map_deinit(&t.txns);
     map_deinit(&t.scans);
-    return good ? t.point : NULL;
+    return good ? t.point : nullptr;
 }

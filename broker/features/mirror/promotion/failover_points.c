@@ -28,7 +28,7 @@ static const struct mirror_facts_response *point_decode(struct mirror_task *task
     struct mirror_facts_response *point = TASK_ARRAY(task, struct mirror_facts_response, 1);
     struct wire_reader r;
     wire_reader_init(&r, arena_copy(&task->arena, bytes), &task->arena);
-    return api_find(API_MIRROR_FACTS)->response.decode(&r, 0, point) == 0 ? point : NULL;
+    return api_find(API_MIRROR_FACTS)->response.decode(&r, 0, point) == 0 ? point : nullptr;
 }
 
 static bool has_arrived(struct mirror_task *task, const struct mirror_facts_response *point,
@@ -41,7 +41,7 @@ static bool has_arrived(struct mirror_task *task, const struct mirror_facts_resp
         bool follows = topic_is_mirrored(image_find_topic_by_id(task->img, t->topic_id));
         for (int32_t i = 0; all && follows && i < t->partitions_count; i++) {
             const struct mirror_progress_partition *p = progress_find(&progress, t->topic_id, i);
-            all = p != NULL && p->high_watermark >= t->partitions[i].end_offset;
+            all = p != nullptr && p->high_watermark >= t->partitions[i].end_offset;
         }
     }
     progress_deinit(&progress);
@@ -62,7 +62,7 @@ static void holds_move(struct mirror_task *task, const struct mirror_facts_respo
             offsets[i] = t->partitions[i].end_offset;
         bool compacts = topic_config_list_has(task->img, topic, "cleanup.policy", "compact", &node);
         watch_hold(task, topic,
-                   compacts || image_topic_is_tiered(task->img, topic) ? offsets : NULL,
+                   compacts || image_topic_is_tiered(task->img, topic) ? offsets : nullptr,
                    t->partitions_count);
     }
 }
@@ -99,14 +99,14 @@ static const struct mirror_facts_response *stored_read(struct mirror_task *task)
 {
     struct slice bytes;
     int err = quorum_read_mirror_point(task->parts->quorum, task->name, &task->arena, &bytes);
-    return err == 0 && bytes.size > 0 ? point_decode(task, bytes) : NULL;
+    return err == 0 && bytes.size > 0 ? point_decode(task, bytes) : nullptr;
 }
 
 /* Topic id -> struct mirror_facts_topic. `point` may be NULL. */
 static struct map topics_by_id(const struct mirror_facts_response *point)
 {
     struct map by_id = {0};
-    for (int32_t i = 0; point != NULL && i < point->topics_count; i++)
+    for (int32_t i = 0; point != nullptr && i < point->topics_count; i++)
         map_put(&by_id, MAP_KEY(point->topics[i].topic_id), &point->topics[i]);
     return by_id;
 }
@@ -125,7 +125,7 @@ static void queues_await(struct mirror_task *task)
     struct map known = topics_by_id(stored_read(task));
     bool all = true;
     FOR_EACH (topic, topics, count)
-        all = all && map_find(&known, MAP_KEY((*topic)->id)) != NULL;
+        all = all && map_find(&known, MAP_KEY((*topic)->id)) != nullptr;
     map_deinit(&known);
     if (!all && task_copies(task, "queues") && offsets_freshen(task))
         (void)task_refresh(task);
@@ -138,7 +138,7 @@ static void point_stamp(struct mirror_task *task, struct mirror_facts_response *
     point->clocks = TASK_ARRAY(task, struct mirror_facts_clock, now->count);
     FOR_EACH (b, now->brokers, now->count) {
         const struct mirror_progress_response *said = b->out;
-        if (said != NULL && !uuid_is_zero(said->incarnation))
+        if (said != nullptr && !uuid_is_zero(said->incarnation))
             point->clocks[point->clocks_count++] =
                 (struct mirror_facts_clock){said->incarnation, said->monotonic_ms};
     }
@@ -151,7 +151,7 @@ int64_t failover_point_age_ms(struct mirror_task *task, const struct mirror_fact
     int64_t age_ms = -1;
     FOR_EACH (b, progress->brokers, progress->count) {
         const struct mirror_progress_response *said = b->out;
-        FOR_EACH (then, point->clocks, said != NULL ? point->clocks_count : 0)
+        FOR_EACH (then, point->clocks, said != nullptr ? point->clocks_count : 0)
             if (uuid_equal(then->incarnation, said->incarnation))
                 age_ms = MAX(age_ms, said->monotonic_ms - then->monotonic_ms);
     }
@@ -169,8 +169,8 @@ static const struct mirror_facts_response *point_new(struct mirror_task *task,
     struct mirror_facts_topic *all = mirror_facts_topic_array(&task->arena, count);
     struct mirror_facts_queue *queues = queue_starts_list(task, &queues_count);
     struct mirror_facts_response *point = failover_point_take(task, taken, copying);
-    if (point == NULL)
-        return NULL;
+    if (point == nullptr)
+        return nullptr;
     point->topics = memcpy(all, point->topics, sizeof(*all) * (size_t)copying);
     FOR_EACH (topic, topics, count) {
         if (!is_left_out(task->img, *topic))
@@ -208,25 +208,25 @@ static const struct mirror_facts_response *point_next(struct mirror_task *task,
             continue;
         task_problem(task, "There is no newer consistent point while topic " SLICE_FMT " is %s.",
                      SLICE_ARG((*topic)->name), mirror_state_name(state));
-        return NULL;
+        return nullptr;
     }
     const struct mirror_facts_response *point =
-        waiting->size > 0 ? point_decode(task, buffer_slice(waiting)) : NULL;
-    for (int32_t i = 0; point != NULL && i < point->topics_count; i++)
+        waiting->size > 0 ? point_decode(task, buffer_slice(waiting)) : nullptr;
+    for (int32_t i = 0; point != nullptr && i < point->topics_count; i++)
         if (point->topics[i].partitions_count > 0 &&
             is_left_out(task->img, image_find_topic_by_id(task->img, point->topics[i].topic_id)))
-            point = NULL; /* its records may never come */
-    if (point != NULL)
+            point = nullptr; /* its records may never come */
+    if (point != nullptr)
         first_holds_move(task, point);
-    if (point != NULL && !arrives_soon(task, point, topics, count))
-        return NULL;
+    if (point != nullptr && !arrives_soon(task, point, topics, count))
+        return nullptr;
     buffer_deinit(waiting);
     const struct mirror_facts_response *fresh = point_new(task, topics, count, now);
-    if (fresh != NULL && point == NULL)
+    if (fresh != nullptr && point == nullptr)
         first_holds_move(task, fresh);
-    if (fresh != NULL && arrives_soon(task, fresh, topics, count))
+    if (fresh != nullptr && arrives_soon(task, fresh, topics, count))
         return fresh;
-    if (fresh != NULL)
+    if (fresh != nullptr)
         point_encode(fresh, waiting);
     return point;
 }
@@ -236,10 +236,10 @@ static void point_renew(struct mirror_task *task, const struct image_topic **top
                         const struct progress *now, struct buffer *waiting)
 {
     const struct mirror_facts_response *next = point_next(task, topics, count, now, waiting);
-    if (next != NULL && !schemas_keep_up(task)) /* its records need their schemas */
-        next = NULL;
-    const struct mirror_facts_response *point = next != NULL ? next : stored_read(task);
-    if (point == NULL)
+    if (next != nullptr && !schemas_keep_up(task)) /* its records need their schemas */
+        next = nullptr;
+    const struct mirror_facts_response *point = next != nullptr ? next : stored_read(task);
+    if (point == nullptr)
         return;
     struct mirror_facts_response stamped = *point;
     struct buffer bytes = {0};
@@ -249,7 +249,7 @@ static void point_renew(struct mirror_task *task, const struct image_topic **top
     point_encode(&stamped, &bytes);
     store(task, buffer_slice(&bytes));
     buffer_deinit(&bytes);
-    if (task_wait(task) && next != NULL && task_refresh(task))
+    if (task_wait(task) && next != nullptr && task_refresh(task))
         holds_move(task, next);
     (void)task_wait(task);
 }
@@ -262,14 +262,14 @@ void failover_point_advance(struct mirror_task *task, struct buffer *waiting)
     const struct image_topic **topics = task_topics(task, PAIR_FOLLOWS, &count);
     if (slice_is_null(mirror_setting(task->mirror, MIRROR_CONSISTENT)) || count == 0) {
         FOR_EACH (topic, topics, count)
-            watch_hold(task, *topic, NULL, 0);
+            watch_hold(task, *topic, nullptr, 0);
         store(task, SLICE(""));
         (void)task_wait(task);
         buffer_deinit(waiting);
         return;
     }
     struct progress now; /* only the brokers' clocks, just after the source has answered */
-    progress_gather(task, NULL, 0, false, &now);
+    progress_gather(task, nullptr, 0, false, &now);
     point_renew(task, topics, count, &now, waiting);
     progress_deinit(&now);
 }
@@ -285,7 +285,7 @@ static bool start_pass(struct mirror_task *task, struct uuid topic_id, int32_t i
                        int64_t offset)
 {
     struct replica *r = replicas_find_usable(task->parts->replicas, topic_id, index);
-    bool passed = r != NULL && replica_mirror(r, false, start_step, &offset) == ERR_NONE;
+    bool passed = r != nullptr && replica_mirror(r, false, start_step, &offset) == ERR_NONE;
     replica_unref(r);
     return passed;
 }
@@ -293,14 +293,14 @@ static bool start_pass(struct mirror_task *task, struct uuid topic_id, int32_t i
 void failover_point_pass_starts(struct mirror_task *task)
 {
     bool keeps = !slice_is_null(mirror_setting(task->mirror, MIRROR_CONSISTENT));
-    const struct mirror_facts_response *point = keeps ? stored_read(task) : NULL;
-    if (point == NULL)
+    const struct mirror_facts_response *point = keeps ? stored_read(task) : nullptr;
+    if (point == nullptr)
         return;
     FOR_EACH (t, point->topics, point->topics_count) {
         const struct image_topic *topic = image_find_topic_by_id(task->img, t->topic_id);
         for (int32_t i = 0; topic_is_mirrored(topic) && i < t->partitions_count; i++) {
             const struct image_partition *p = image_find_partition(topic, i);
-            if (p != NULL && p->leader == task->parts->self->id)
+            if (p != nullptr && p->leader == task->parts->self->id)
                 (void)start_pass(task, t->topic_id, i, t->partitions[i].start_offset);
         }
     }
@@ -311,7 +311,7 @@ void failover_point_tell(struct mirror_task *task, const struct progress *progre
     if (slice_is_null(mirror_setting(task->mirror, MIRROR_CONSISTENT)))
         return;
     const struct mirror_facts_response *point = stored_read(task);
-    if (point == NULL)
+    if (point == nullptr)
         task_note(task, "There is no failover point yet.");
     else if (point->taken_ms > 0)
         task_note(task, "The failover point is %.1f s old.",
@@ -323,7 +323,7 @@ void failover_point_tell(struct mirror_task *task, const struct progress *progre
 const struct mirror_facts_response *failover_point_read(struct mirror_task *task)
 {
     const struct mirror_facts_response *point = stored_read(task);
-    if (point == NULL)
+    if (point == nullptr)
         task_problem(task,
                      "Mirror " SLICE_FMT
                      " has no consistent point, so a failover may tear transactions. " TORN_HINT
@@ -340,9 +340,9 @@ static bool topic_check(struct mirror_task *task, const struct image_topic *topi
         TASK_ARRAY(task, struct command_mirror_end, topic->partitions_count);
     for (int32_t i = 0; i < topic->partitions_count; i++) {
         const struct mirror_facts_partition *p =
-            t != NULL && i < t->partitions_count ? &t->partitions[i] : NULL;
-        ends[i].offset = p != NULL ? p->end_offset : 0;
-        ends[i].epoch = p != NULL ? p->end_epoch : -1;
+            t != nullptr && i < t->partitions_count ? &t->partitions[i] : nullptr;
+        ends[i].offset = p != nullptr ? p->end_offset : 0;
+        ends[i].epoch = p != nullptr ? p->end_epoch : -1;
     }
     const int64_t *kept = cuts_find(task, topic, ends, progress);
     int32_t unchecked = 0;
@@ -372,7 +372,7 @@ bool failover_point_check(struct mirror_task *task, const struct mirror_facts_re
     for (int32_t i = 0; whole && i < count; i++) {
         /* `progress` has the leaders of the task's present image. */
         const struct image_topic *topic = image_find_topic_by_id(task->img, topics[i]->id);
-        whole = topic == NULL ||
+        whole = topic == nullptr ||
                 topic_check(task, topic, map_find(&by_id, MAP_KEY(topic->id)), progress);
     }
     map_deinit(&by_id);
@@ -389,15 +389,15 @@ struct command_mirrored *failover_point_cuts(struct mirror_task *task,
     for (int32_t at = 0; at < count; at++) {
         const struct mirror_facts_topic *t = map_find(&by_id, MAP_KEY(topics[at]->id));
         int32_t partitions =
-            t != NULL && t->state == MIRROR_STOPPED ? 0 : topics[at]->partitions_count;
+            t != nullptr && t->state == MIRROR_STOPPED ? 0 : topics[at]->partitions_count;
         all[at] = (struct command_mirrored){
             topics[at]->id, .ends = TASK_ARRAY(task, struct command_mirror_end, partitions),
             .ends_count = partitions};
         for (int32_t i = 0; i < partitions; i++) {
             const struct mirror_facts_partition *p =
-                t != NULL && i < t->partitions_count ? &t->partitions[i] : NULL;
-            all[at].ends[i] = (struct command_mirror_end){p != NULL ? p->end_offset : 0, -1, 0,
-                                                          p != NULL ? p->commits : SLICE_NULL};
+                t != nullptr && i < t->partitions_count ? &t->partitions[i] : nullptr;
+            all[at].ends[i] = (struct command_mirror_end){p != nullptr ? p->end_offset : 0, -1, 0,
+                                                          p != nullptr ? p->commits : SLICE_NULL};
         }
     }
     map_deinit(&by_id);
@@ -422,11 +422,11 @@ static struct restored *restored_get(struct restoring *r, struct slice id)
 {
     struct mirror_task *task = r->task;
     struct restored *g = map_find(&r->groups, id);
-    if (g != NULL)
+    if (g != nullptr)
         return g;
     g = TASK_ARRAY(task, struct restored, 1);
     *g = (struct restored){.id = arena_copy(&task->arena, id),
-                           .stays = (task->groups != NULL && !regex_matches(task->groups, id)) ||
+                           .stays = (task->groups != nullptr && !regex_matches(task->groups, id)) ||
                                     offsets_are_ours(task->parts, id, r->returned)};
     map_put(&r->groups, id, g);
     return g;
@@ -436,8 +436,8 @@ static void offset_see(void *arg, struct slice group, const struct committed_off
 {
     struct restoring *r = arg;
     const struct image_topic *topic = map_find(&r->topics, o->topic);
-    struct restored *g = topic != NULL ? restored_get(r, group) : NULL;
-    if (g != NULL)
+    struct restored *g = topic != nullptr ? restored_get(r, group) : nullptr;
+    if (g != nullptr)
         vec_push(&g->removed, ((struct command_partition){topic->name, o->partition}));
 }
 
@@ -465,7 +465,7 @@ bool failover_point_restore_offsets(struct mirror_task *task,
     struct progress progress;
     if (!task_copies(task, "groups"))
         return true;
-    progress_gather(task, NULL, 0, false, &progress);
+    progress_gather(task, nullptr, 0, false, &progress);
     progress_deinit(&progress);
     if (progress.offsets_age_ms >= 0 && progress.offsets_age_ms < SETTLE_MS)
         (void)offsets_freshen(task);
@@ -474,11 +474,11 @@ bool failover_point_restore_offsets(struct mirror_task *task,
     bool read = quorum_each_offset(task->parts->quorum, offset_see, &r) == 0;
     FOR_EACH (o, point->offsets, point->offsets_count) {
         struct restored *g =
-            map_find(&r.topics, o->topic) != NULL ? restored_get(&r, o->group) : NULL;
+            map_find(&r.topics, o->topic) != nullptr ? restored_get(&r, o->group) : nullptr;
         struct command_offset row = {o->topic, o->partition, o->offset,
                                      -1,       o->metadata,  self_stamp_ms(task->parts->self),
                                      -1};
-        if (g != NULL)
+        if (g != nullptr)
             vec_push(&g->offsets, row);
     }
     struct groups_step step = {0};

@@ -25,7 +25,7 @@ static bool alter(struct mirror_task *task, const struct incremental_alter_confi
 {
     const struct incremental_alter_configs_response *out =
         task_ask(task, SOURCE_ANY, API_INCREMENTAL_ALTER_CONFIGS, in);
-    if (out == NULL || out->responses_count != in->resources_count)
+    if (out == nullptr || out->responses_count != in->resources_count)
         return false;
     FOR_EACH (r, out->responses, out->responses_count)
         if (r->error_code != ERR_NONE && r->error_code != ERR_UNKNOWN_TOPIC_OR_PARTITION)
@@ -61,7 +61,7 @@ bool fence_set(struct mirror_task *task, const struct image_topic **topics, int3
         return false;
     const struct describe_configs_result **sources = settings_ask(task, names, count);
     for (int32_t i = 0; i < count; i++) {
-        if (sources[i] == NULL)
+        if (sources[i] == nullptr)
             return false;
         if (slice_is_null(ledger_get(task, LEDGER_FENCE, names[i])))
             ledger_put(task, LEDGER_FENCE, names[i], own_value(sources[i]));

@@ -47,7 +47,7 @@ void states_change(struct mirror_task *task, const struct image_topic **topics, 
     c.reason = slice_of(c.reason.size > 0 ? c.reason.data : (const uint8_t *)"",
                         MIN(c.reason.size, MIRROR_REASON_MAX));
     c.topics_count = count;
-    if (c.topics == NULL) {
+    if (c.topics == nullptr) {
         c.topics = TASK_ARRAY(task, struct command_mirrored, count);
         for (int32_t i = 0; i < count; i++)
             c.topics[i].topic_id = topics[i]->id;
@@ -76,7 +76,7 @@ bool offsets_freshen(struct mirror_task *task)
         struct progress progress;
         int64_t waited_ms = clock_monotonic_ms() - began_ms;
         (void)task_refresh(task); /* a broker may have died */
-        progress_gather(task, NULL, 0, first, &progress);
+        progress_gather(task, nullptr, 0, first, &progress);
         progress_deinit(&progress);
         if (progress.offsets_age_ms >= 0 && progress.offsets_age_ms <= waited_ms && !first)
             break;
@@ -102,8 +102,8 @@ static bool partition_is_ready(struct mirror_task *task, const struct image_topi
                                int64_t stable, int64_t end,
                                const struct mirror_progress_partition *here)
 {
-    struct both_ends both = {stable, end, here != NULL ? here->high_watermark : -1,
-                             here != NULL ? here->end : -1};
+    struct both_ends both = {stable, end, here != nullptr ? here->high_watermark : -1,
+                             here != nullptr ? here->end : -1};
     enum promotion_wait wait = bounds_promotion_wait(both);
     if (wait == WAIT_SOURCE)
         return task_problem(task,
@@ -114,7 +114,7 @@ static bool partition_is_ready(struct mirror_task *task, const struct image_topi
         return task_problem(task,
                             "A transaction is open at the source: " PLACE_FMT ", from offset %lld.",
                             PLACE(topic, i), (long long)stable);
-    if (wait == WAIT_LEADER || here == NULL)
+    if (wait == WAIT_LEADER || here == nullptr)
         return task_problem(task, "No leader answers here for " PLACE_FMT ".", PLACE(topic, i));
     if (wait == WAIT_COPY && here->high_watermark < 0)
         return task_problem(task, "Replicas here have not confirmed the start of " PLACE_FMT ".",
@@ -133,7 +133,7 @@ static bool topic_is_ready(struct promotion *p, int32_t at, const struct source_
     struct mirror_task *task = p->task;
     const struct image_topic *topic = p->topics[at];
     struct command_mirrored *c = &p->ends[at];
-    if (ends->topic == NULL || ends->count != topic->partitions_count)
+    if (ends->topic == nullptr || ends->count != topic->partitions_count)
         return task_problem(task, "The source lacks topic " SLICE_FMT ", or has other partitions.",
                             SLICE_ARG(topic->name));
     *c = (struct command_mirrored){topic->id,
@@ -154,7 +154,7 @@ static bool is_quiet(struct promotion *p, const struct source_ends *ends)
 {
     bool quiet = true;
     for (int32_t at = 0; at < MIN(p->count, p->seen_count); at++) {
-        int64_t sum = ends[at].topic != NULL ? 0 : -1;
+        int64_t sum = ends[at].topic != nullptr ? 0 : -1;
         FOR_EACH (offset, ends[at].offsets, ends[at].count)
             sum = sum < 0 || *offset < 0 ? -1 : sum + (*offset & INT32_MAX);
         if (sum >= 0 && p->seen[at] >= 0 && sum != p->seen[at])
@@ -184,7 +184,7 @@ static bool all_are_ready(struct promotion *p, const struct metadata_response *m
 static bool ends_have_stayed(struct promotion *p)
 {
     const struct metadata_response *m = topics_ask(p->task, p->topics, p->count, false);
-    if (m == NULL)
+    if (m == nullptr)
         return false;
     const struct source_ends *now = source_ends_read(p->task, m, p->topics, p->count, false);
     for (int32_t at = 0; at < p->count; at++) {
@@ -193,7 +193,7 @@ static bool ends_have_stayed(struct promotion *p)
                                 SLICE_ARG(p->topics[at]->name));
         for (int32_t i = 0; i < now[at].count; i++) {
             if (now[at].offsets[i] < 0)
-                return partition_is_ready(p->task, p->topics[at], i, -1, -1, NULL);
+                return partition_is_ready(p->task, p->topics[at], i, -1, -1, nullptr);
             if (now[at].offsets[i] != p->ends[at].ends[i].offset)
                 return still_written(p->task, p->topics[at]);
         }
@@ -205,11 +205,11 @@ static bool ends_have_stayed(struct promotion *p)
 static bool source_is_sealed(struct promotion *p)
 {
     const struct pair_side *there = sides_ask(p->task, p->topics, p->count);
-    for (int32_t i = 0; there != NULL && i < p->count; i++)
+    for (int32_t i = 0; there != nullptr && i < p->count; i++)
         if (!pair_may_take_over(there[i]))
             return task_problem(p->task, "The source takes writes to topic " SLICE_FMT " again.",
                                 SLICE_ARG(p->topics[i]->name));
-    return there != NULL;
+    return there != nullptr;
 }
 
 static void holds_set(struct promotion *p)
@@ -218,7 +218,7 @@ static void holds_set(struct promotion *p)
         int64_t *offsets = TASK_ARRAY(p->task, int64_t, p->ends[at].ends_count);
         for (int32_t i = 0; i < p->ends[at].ends_count; i++)
             offsets[i] = p->ends[at].ends[i].offset;
-        watch_hold(p->task, p->topics[at], (p->attempt & PROMOTE_HOLDS) != 0 ? offsets : NULL,
+        watch_hold(p->task, p->topics[at], (p->attempt & PROMOTE_HOLDS) != 0 ? offsets : nullptr,
                    p->ends[at].ends_count);
     }
 }
@@ -228,7 +228,7 @@ static bool try_once(struct promotion *p)
 {
     struct mirror_task *task = p->task;
     const struct metadata_response *m = topics_ask(task, p->topics, p->count, false);
-    if (m == NULL || !topics_copy(task, m) || !all_are_ready(p, m))
+    if (m == nullptr || !topics_copy(task, m) || !all_are_ready(p, m))
         return false;
     int64_t quiet_ms = clock_monotonic_ms() + QUIET_MS;
     if (!settings_copy(task, p->topics, p->count) ||
@@ -284,7 +284,7 @@ static void undo(struct promotion *p, struct slice reason)
              SLICE_ARG(p->task->name), p->count, SLICE_ARG(reason));
     (void)fence_lift(p->task, p->topics, p->count);
     FOR_EACH (topic, p->topics, p->count)
-        watch_hold(p->task, *topic, NULL, 0);
+        watch_hold(p->task, *topic, nullptr, 0);
     states_change(p->task, p->topics, p->count,
                   (struct change_mirrored){.from = MIRROR_BIT(MIRROR_CLOSING),
                                            .state = MIRROR_FOLLOWING,

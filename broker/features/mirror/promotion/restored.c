@@ -10,10 +10,10 @@ bool generation_ask(struct mirror_task *task, struct slice *out)
 {
     const struct metadata_response *m = task_ask(
         task, SOURCE_ANY, API_METADATA, &(struct metadata_request){.wants_generation = true});
-    *out = m != NULL && m->generation >= 0
+    *out = m != nullptr && m->generation >= 0
                ? arena_printf(&task->arena, "%lld", (long long)m->generation)
                : SLICE_NULL;
-    return m != NULL;
+    return m != nullptr;
 }
 
 void generation_adopt(struct mirror_task *task)
@@ -39,24 +39,24 @@ static bool topic_count(struct mirror_task *task, const struct image_topic *topi
     int64_t removed = 0;
     for (int32_t i = 0; i < count; i++) {
         const struct mirror_progress_partition *p = progress_find(progress, topic->id, i);
-        if (p == NULL)
+        if (p == nullptr)
             return lacks_leader(task, topic);
         const struct image_tier *tier = topic->partitions[i].tier;
         ends[i] = (struct command_mirror_end){
-            p->end, .epoch = MAX(p->last_epoch, tier != NULL ? tier->last_epoch : -1)};
+            p->end, .epoch = MAX(p->last_epoch, tier != nullptr ? tier->last_epoch : -1)};
         removed += p->end;
     }
     const struct peek *there = cuts_peek(task, topic, ends);
-    if (there == NULL)
+    if (there == nullptr)
         return false;
     for (int32_t i = 0; i < count; i++) {
         const struct fetch_partition_result *p = there[i].answer;
-        if (p != NULL && pair_epochs_may_repeat(there[i].leader_epoch, ends[i].epoch))
+        if (p != nullptr && pair_epochs_may_repeat(there[i].leader_epoch, ends[i].epoch))
             return task_problem(task,
                                 "The source may have given the leader epochs of topic " SLICE_FMT
                                 " to other records. Delete it here, and the mirror copies it anew.",
                                 SLICE_ARG(topic->name));
-        if (p != NULL && p->diverging_epoch.epoch >= 0)
+        if (p != nullptr && p->diverging_epoch.epoch >= 0)
             ends[i] = (struct command_mirror_end){p->diverging_epoch.end_offset,
                                                   .epoch = p->diverging_epoch.epoch};
     }

@@ -53,12 +53,12 @@ const struct mirror_facts_response *facts_ask(struct mirror_task *task,
                                               struct mirror_facts_request in)
 {
     const struct mirror_facts_response *out = task_ask(task, SOURCE_ANY, API_MIRROR_FACTS, &in);
-    if (out == NULL || out->error_code == ERR_NONE)
+    if (out == nullptr || out->error_code == ERR_NONE)
         return out;
     task_denied(task, out->error_code,
                 in.wants_users ? "the keys of its users" : "the state of its topics",
                 in.wants_users ? "TLS, and to be a super user" : "ALTER on the cluster");
-    return NULL;
+    return nullptr;
 }
 
 /* --- Looking --- */
@@ -72,12 +72,12 @@ static const struct mirror_facts_topic *facts_find(const struct mirror_facts_res
     struct mirror_facts_topic key = {.name = name};
     return facts->topics_count > 0 ? bsearch(&key, facts->topics, (size_t)facts->topics_count,
                                              sizeof(key), facts_by_name)
-                                   : NULL;
+                                   : nullptr;
 }
 
 static struct pair_side side_of(const struct mirror_facts_topic *t)
 {
-    if (t == NULL || t->partitions_count <= 0)
+    if (t == nullptr || t->partitions_count <= 0)
         return (struct pair_side){0};
     return (struct pair_side){(enum mirror_state)t->state, t->partitions->own_epoch};
 }
@@ -92,8 +92,8 @@ const struct pair_side *sides_ask(struct mirror_task *task, const struct image_t
             in.taken_over[in.taken_over_count++] =
                 (struct mirror_facts_taken){(*topic)->name, pair_side_of(*topic).own_epoch};
     const struct mirror_facts_response *facts = facts_ask(task, in);
-    struct pair_side *all = facts != NULL ? TASK_ARRAY(task, struct pair_side, count) : NULL;
-    for (int32_t i = 0; all != NULL && i < count; i++)
+    struct pair_side *all = facts != nullptr ? TASK_ARRAY(task, struct pair_side, count) : nullptr;
+    for (int32_t i = 0; all != nullptr && i < count; i++)
         all[i] = side_of(facts_find(facts, topics[i]->name));
     return all;
 }
@@ -107,22 +107,22 @@ static int32_t look_once(struct turning *t)
     int32_t endless = 0;
     t->facts = facts;
     (void)task_refresh(task);
-    FOR_EACH (p, t->pairs, facts != NULL ? t->count : 0) {
+    FOR_EACH (p, t->pairs, facts != nullptr ? t->count : 0) {
         struct slice name = p->ours->name;
         p->theirs = facts_find(facts, name);
         p->ours = image_find_topic_by_id(task->img, p->ours->id);
-        if (p->ours == NULL || p->theirs == NULL) {
+        if (p->ours == nullptr || p->theirs == nullptr) {
             task_problem(task, "Topic " SLICE_FMT " was deleted meanwhile.", SLICE_ARG(name));
             return -1;
         }
         p->state = pair_state(pair_side_of(p->ours), side_of(p->theirs));
-        p->step = pair_step(p->state, t->turn->reverses, t->answer != NULL);
+        p->step = pair_step(p->state, t->turn->reverses, t->answer != nullptr);
         CHECK(pair_step_is_safe(p->step, pair_side_of(p->ours), side_of(p->theirs)));
         FOR_EACH (it, p->theirs->partitions, p->theirs->partitions_count)
             endless +=
                 p->theirs->state == MIRROR_PROMOTED && it->own_epoch > 0 && it->end_offset < 0;
     }
-    return facts != NULL ? endless : -1;
+    return facts != nullptr ? endless : -1;
 }
 
 static bool refuse(struct mirror_task *task, const struct pair *p)
@@ -187,13 +187,13 @@ static bool pairs_find(struct turning *t, struct slice *mirror)
     struct mirror_task *task = t->task;
     const struct mirror_facts_response *facts =
         facts_ask(task, (struct mirror_facts_request){.wants_topics = true});
-    if (facts == NULL)
+    if (facts == nullptr)
         return false;
     t->count = 0;
     t->pairs = TASK_ARRAY(task, struct pair, facts->topics_count);
     FOR_EACH (it, facts->topics, facts->topics_count) {
         const struct image_topic *topic = image_find_topic(task->img, it->name);
-        if (topic == NULL || topic_is_mirrored(topic) || !uuid_equal(it->source_id, topic->id) ||
+        if (topic == nullptr || topic_is_mirrored(topic) || !uuid_equal(it->source_id, topic->id) ||
             !topics_choose(task, it->name))
             continue;
         if (mirror->size > 0 && it->mirror.size > 0 && !slice_equal(*mirror, it->mirror))
@@ -223,7 +223,7 @@ static bool former_find(struct turning *t)
     struct slice name = SLICE_NULL;
     const struct describe_mirrors_response *all = task_ask(
         task, SOURCE_ANY, API_DESCRIBE_MIRRORS, &(struct describe_mirrors_request){.states = true});
-    if (all == NULL)
+    if (all == nullptr)
         return false;
     if (all->error_code != ERR_NONE)
         return task_denied(task, all->error_code, "its mirrors", "ALTER on the cluster");
@@ -232,7 +232,7 @@ static bool former_find(struct turning *t)
     FOR_EACH (m, all->mirrors, all->mirrors_count) {
         bool left = !t->turn->reverses && slice_equal(m->cluster_id, task->img->cluster_id) &&
                     slice_equals_text(m->state, pair_role_name(ROLE_FAILED_OVER));
-        bool chosen = task->topics == NULL;
+        bool chosen = task->topics == nullptr;
         FOR_EACH (topic, m->topics, m->topics_count)
             chosen = chosen || topics_choose(task, topic->name);
         if (t->count > 0 ? slice_equal(m->name, name) : left && chosen)
@@ -266,7 +266,7 @@ static bool options_take(struct turning *t)
                 &given, (const char *)arena_printf(&task->arena, SLICE_FMT, SLICE_ARG(name)).data)))
             continue;
         if (slice_equals_text(name, MIRROR_REPLICAS) &&
-            strtoll((const char *)value.data, NULL, 10) > task->img->brokers_count)
+            strtoll((const char *)value.data, nullptr, 10) > task->img->brokers_count)
             task_note(task,
                       "--replicas does not pass on, because this cluster has too few brokers.");
         else
@@ -304,7 +304,7 @@ static struct slice size_text(struct mirror_task *task, const struct image_topic
     progress_gather(task, &topic, 1, false, &progress);
     for (int32_t i = 0; sum >= 0 && i < topic->partitions_count; i++) {
         const struct mirror_progress_partition *p = progress_find(&progress, topic->id, i);
-        sum = p != NULL ? sum + p->end : -1;
+        sum = p != nullptr ? sum + p->end : -1;
     }
     progress_deinit(&progress);
     return sum < 0 ? SLICE("an unknown number of") : arena_printf(&task->arena, "up to %lld", sum);
@@ -357,8 +357,8 @@ static bool unpaired_tell(struct turning *t, const struct metadata_response *m)
         p += paired;
         if (paired || topic_is_mirrored(topic) || !topics_choose(task, topic->name))
             continue;
-        if (other != NULL && !uuid_equal(other->topic_id, topic->id) &&
-            (topic->mirror == NULL || !uuid_equal(other->topic_id, topic->mirror->source_id)))
+        if (other != nullptr && !uuid_equal(other->topic_id, topic->id) &&
+            (topic->mirror == nullptr || !uuid_equal(other->topic_id, topic->mirror->source_id)))
             good &= namesake_tell(t, topic);
         else
             task_note(task,
@@ -387,7 +387,7 @@ static bool uncounted_tell(struct turning *t, const struct image_topic *topic, i
 static struct cut_plan *plans_make(struct turning *t)
 {
     struct mirror_task *task = t->task;
-    if (t->plans == NULL)
+    if (t->plans == nullptr)
         t->plans = TASK_ARRAY(task, struct cut_plan, t->count);
     struct cut_plan *plans = t->plans;
     struct slice copied = former_setting(t, MIRROR_GENERATION);
@@ -405,7 +405,7 @@ static struct cut_plan *plans_make(struct turning *t)
         const struct pair *p = &t->pairs[i];
         const struct image_topic *now = image_find_topic_by_id(task->img, p->ours->id);
         if (p->state == PAIR_REPLACED || p->state == PAIR_HANDED_OVER)
-            good = cuts_plan(task, now != NULL ? now : p->ours, p->theirs, &progress, restored,
+            good = cuts_plan(task, now != nullptr ? now : p->ours, p->theirs, &progress, restored,
                              &plans[i]) &&
                    (plans[i].uncounted == 0 || uncounted_tell(t, p->ours, plans[i].uncounted));
         removed += plans[i].removed;
@@ -416,7 +416,7 @@ static struct cut_plan *plans_make(struct turning *t)
         task_note(task, "The other cluster has deleted its mirror. So no options pass on, and the "
                         "ACLs and quotas here stay. See millrace mirror verify afterwards.");
     task_note(task, "In all, %s%lld offsets are set aside.", counted ? "" : "at least ", removed);
-    return good ? plans : NULL;
+    return good ? plans : nullptr;
 }
 
 static bool former_copied(const struct turning *t, const char *what)
@@ -437,7 +437,7 @@ static bool starts_tell(struct turning *t, const struct cut_plan *plans)
     struct following *all = TASK_ARRAY(t->task, struct following, t->count);
     int32_t count = 0;
     for (int32_t i = 0; i < t->count; i++)
-        if (plans[i].anew == NULL)
+        if (plans[i].anew == nullptr)
             all[count++] = (struct following){t->pairs[i].ours, plans[i].kept.ends,
                                               plans[i].removed > 0 || plans[i].uncounted > 0};
     bool logs = starts_compare(t->task, all, count, t->accepted);
@@ -473,7 +473,7 @@ static bool ask(struct turning *t)
             in.topics[in.topics_count++] = p->ours->name;
     t->sealed = true;
     t->answer = source_alter(t->task, "promote", in);
-    return t->answer != NULL;
+    return t->answer != nullptr;
 }
 
 static bool unseal(struct turning *t)
@@ -520,7 +520,7 @@ static bool all_set_aside(struct turning *t, const struct cut_plan *plans)
     FOR_EACH (topic, t->namesakes, t->namesakes_count)
         topics[count++] = *topic;
     for (int32_t i = 0; i < t->count; i++)
-        if (plans[i].anew != NULL)
+        if (plans[i].anew != nullptr)
             topics[count++] = t->pairs[i].ours;
     if (!offsets_note_deleted(t->task, topics, count))
         return false;
@@ -536,17 +536,18 @@ static bool follow(struct turning *t)
     struct command_mirrored *ends = TASK_ARRAY(task, struct command_mirrored, t->count);
     struct command_mirrored *kept = TASK_ARRAY(task, struct command_mirrored, t->count);
     int32_t count = 0, cut = 0;
-    if (plans == NULL || !state_hand_over(t, t->turn->topics, t->count) || !all_set_aside(t, plans))
+    if (plans == nullptr || !state_hand_over(t, t->turn->topics, t->count) ||
+        !all_set_aside(t, plans))
         return false;
     for (int32_t i = 0; i < t->count; i++) {
-        if (plans[i].anew == NULL && t->pairs[i].step == STEP_FOLLOW)
+        if (plans[i].anew == nullptr && t->pairs[i].step == STEP_FOLLOW)
             ends[count++] = plans[i].ends;
         if (plans[i].removed > 0)
             kept[cut++] = plans[i].kept;
     }
-    if (!queue_starts_lower(task, kept, cut, NULL))
+    if (!queue_starts_lower(task, kept, cut, nullptr))
         return false;
-    states_change(task, NULL, count,
+    states_change(task, nullptr, count,
                   (struct change_mirrored){.from = MIRROR_BIT(MIRROR_SEALED),
                                            .state = MIRROR_FOLLOWING,
                                            .topics = ends});
@@ -603,15 +604,15 @@ static void former_delete(struct turning *t)
     (void)task_refresh(task);
     FOR_EACH (it, t->former.topics, t->former.topics_count) {
         const struct image_topic *topic = image_find_topic(task->img, it->name);
-        if (topic != NULL && !topic_is_mirrored(topic))
+        if (topic != nullptr && !topic_is_mirrored(topic))
             reason = arena_printf(&task->arena, "Topic " SLICE_FMT " does not follow it.",
                                   SLICE_ARG(it->name));
     }
     const struct alter_mirror_response *out =
         t->former.name.size > 0 && reason.size == 0
             ? source_alter(task, "delete", (struct alter_mirror_request){.mirror = t->former.name})
-            : NULL;
-    reason = out != NULL ? out->error_message : reason;
+            : nullptr;
+    reason = out != nullptr ? out->error_message : reason;
     if (reason.size > 0)
         task_note(task, "The other cluster keeps its mirror " SLICE_FMT ": " SLICE_FMT,
                   SLICE_ARG(t->former.name), SLICE_ARG(reason));
@@ -620,9 +621,9 @@ static void former_delete(struct turning *t)
 bool sites_turn(struct mirror_task *task, struct turn *turn)
 {
     struct turning t = {task, turn, .former.name = SLICE("")};
-    const struct metadata_response *m = topics_ask(task, NULL, -1, false);
+    const struct metadata_response *m = topics_ask(task, nullptr, -1, false);
     bool creates = !task->exists;
-    if (m == NULL || !former_find(&t))
+    if (m == nullptr || !former_find(&t))
         return false;
     if (creates)
         check_patterns(task, m);
@@ -634,7 +635,7 @@ bool sites_turn(struct mirror_task *task, struct turn *turn)
     bool agreed = unpaired_tell(&t, m);
     size_t said = task->findings.count;
     const struct cut_plan *plans = plans_make(&t);
-    if (plans == NULL)
+    if (plans == nullptr)
         return false;
     if (!turn->dry)
         task->findings.count = said; /* it is counted again when nobody writes */

@@ -32,7 +32,7 @@ static struct list_offsets_topic topic_question(struct mirror_task *task, int32_
         const struct image_partition *p = &topic->partitions[i];
         if (p->leader != broker || theirs->offsets[i] <= 0)
             continue;
-        if (t.partitions == NULL) {
+        if (t.partitions == nullptr) {
             t.partitions = list_offsets_partition_array(&task->arena, topic->partitions_count);
             timestamp = kept_from(task, topic);
         }
@@ -72,10 +72,11 @@ static void kept_read(struct mirror_task *task, const struct image_topic **topic
     task_ask_peers(task, API_LIST_OFFSETS, asked, asked_count);
     FOR_EACH (q, asked, asked_count) {
         const struct list_offsets_response *out = q->out;
-        FOR_EACH (t, out != NULL ? out->topics : NULL, out != NULL ? out->topics_count : 0) {
+        FOR_EACH (t, out != nullptr ? out->topics : nullptr,
+                  out != nullptr ? out->topics_count : 0) {
             int64_t *offsets = map_find(kept, t->name);
             const struct image_topic *topic = image_find_topic(task->img, t->name);
-            FOR_EACH (p, t->partitions, offsets != NULL ? t->partitions_count : 0)
+            FOR_EACH (p, t->partitions, offsets != nullptr ? t->partitions_count : 0)
                 if (p->error_code == ERR_NONE && image_find_partition(topic, p->partition_index))
                     offsets[p->partition_index] = p->offset >= 0 ? p->offset : INT64_MAX;
         }
@@ -97,9 +98,9 @@ static bool topic_compare(struct mirror_task *task, struct following f,
                           struct slice accepted)
 {
     long long lost = 0;
-    int32_t unknown = theirs->topic == NULL ? f.topic->partitions_count : 0;
+    int32_t unknown = theirs->topic == nullptr ? f.topic->partitions_count : 0;
     for (int32_t i = 0; i < MIN(f.topic->partitions_count, theirs->count); i++) {
-        int64_t start = MIN(theirs->offsets[i], f.cuts != NULL ? f.cuts[i].offset : INT64_MAX);
+        int64_t start = MIN(theirs->offsets[i], f.cuts != nullptr ? f.cuts[i].offset : INT64_MAX);
         if (start < 0 || (start > 0 && kept[i] < 0))
             unknown++;
         else if (start > 0 && kept[i] < start)
@@ -145,7 +146,7 @@ bool starts_compare(struct mirror_task *task, const struct following *given, int
     if (count == 0)
         return true;
     const struct metadata_response *m = topics_ask(task, topics, count, false);
-    if (m == NULL)
+    if (m == nullptr)
         return false;
     const struct source_ends *theirs = source_starts_read(task, m, topics, count);
     struct map kept = {0};
@@ -188,11 +189,11 @@ bool starts_compare_queues(struct mirror_task *task, const struct following *all
     int32_t at = -1;
     bool good = true;
     FOR_EACH (f, all, count)
-        if (f->cuts != NULL)
+        if (f->cuts != nullptr)
             map_put(&by_id, MAP_KEY(f->topic->id), (void *)f);
     FOR_EACH (row, rows, rows_count) {
         const struct following *f = map_find(&by_id, MAP_KEY(row->topic_id));
-        if (f == NULL || row->start_offset < 0 || row->partition >= f->topic->partitions_count ||
+        if (f == nullptr || row->start_offset < 0 || row->partition >= f->topic->partitions_count ||
             row->start_offset >= f->cuts[row->partition].offset)
             continue;
         if (at < 0 || sought[at].topic != f->topic || !slice_equal(sought[at].group, row->group))

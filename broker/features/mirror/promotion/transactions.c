@@ -29,7 +29,7 @@ static bool some_copy(struct mirror_task *task, int32_t broker,
 {
     const struct describe_transactions_response *out =
         task_ask(task, broker, API_DESCRIBE_TRANSACTIONS, in);
-    if (out == NULL)
+    if (out == nullptr)
         return false;
     struct import_txns c = {
         .time_ms = self_stamp_ms(task->parts->self),
@@ -65,7 +65,7 @@ bool transactions_copy(struct mirror_task *task, const struct metadata_response 
         const struct list_transactions_response *out = q.out;
         if (q.unserved) /* before Kafka 3.0; the last stable offsets show what is open */
             continue;
-        if (out == NULL)
+        if (out == nullptr)
             return task_problem(task, "Broker %d of the source does not list its transactions.",
                                 q.broker);
         if (out->error_code != ERR_NONE)

@@ -25,7 +25,7 @@ void watch_hold(struct mirror_task *task, const struct image_topic *topic, const
     struct note_mirrored c = {TASK_ARRAY(task, struct mirror_note, topic->partitions_count), 0};
     for (int32_t i = 0; i < topic->partitions_count; i++) {
         int64_t held = topic_mirror_partition(topic, i).held_offset;
-        int64_t offset = offsets == NULL                ? -1
+        int64_t offset = offsets == nullptr             ? -1
                          : i < count && offsets[i] >= 0 ? offsets[i]
                                                         : MAX(held, 0);
         if (offset != held)
@@ -45,9 +45,9 @@ static int64_t beyond_ends(const struct image_topic *topic, const struct source_
     for (int32_t i = 0; i < ends->count; i++) {
         struct mirror_partition p = topic_mirror_partition(topic, i);
         int64_t end = p.own_epoch == 0 ? 0 : p.end_offset; /* 0: the partition is newer */
-        if (here != NULL) {
+        if (here != nullptr) {
             const struct mirror_progress_partition *own = progress_find(here, topic->id, i);
-            end = own != NULL ? own->end : -1;
+            end = own != nullptr ? own->end : -1;
         }
         if (end >= 0 && ends->offsets[i] > end)
             records += MIN(ends->offsets[i] - end, INT32_MAX);
@@ -63,9 +63,9 @@ static const struct pair_side *sides_guess(struct mirror_task *task,
     bool matters = false;
     FOR_EACH (topic, topics, count)
         matters = matters || pair_is_split(*topic, (struct pair_side){0});
-    const struct pair_side *sides = matters ? sides_ask(task, topics, count) : NULL;
+    const struct pair_side *sides = matters ? sides_ask(task, topics, count) : nullptr;
     task->findings.count = said;
-    return sides != NULL ? sides : TASK_ARRAY(task, struct pair_side, count);
+    return sides != nullptr ? sides : TASK_ARRAY(task, struct pair_side, count);
 }
 
 struct mirror_progress_forgotten *watch_promoted(struct mirror_task *task,
@@ -87,20 +87,20 @@ struct mirror_progress_forgotten *watch_promoted(struct mirror_task *task,
         const struct image_topic *topic = image_find_topic_by_id(task->img, topics[i]->id);
         if (topic_mirror_state(topic) != MIRROR_PROMOTED || pair_side_follows(there[i]))
             continue;
-        if (map_find(&names, topic->name) != NULL && pair_is_split(topic, there[i]))
+        if (map_find(&names, topic->name) != nullptr && pair_is_split(topic, there[i]))
             task_problem(
                 task,
                 "Both clusters take writes to topic " SLICE_FMT
                 ". Keep clients away from the other one, and run millrace mirror failback there.",
                 SLICE_ARG(topic->name));
-        if (ends[i].topic == NULL)
+        if (ends[i].topic == nullptr)
             continue;
         bool goes_back = !slice_is_null(ledger_get(task, LEDGER_BACK, topic->name));
         if (goes_back && here.count == 0)
             progress_gather(task, topics, promoted, false, &here);
         if (goes_back)
             watch_hold(task, topic, ends[i].offsets, ends[i].count);
-        int64_t records = beyond_ends(topic, &ends[i], goes_back ? &here : NULL);
+        int64_t records = beyond_ends(topic, &ends[i], goes_back ? &here : nullptr);
         if (records > 0)
             all[(*count)++] = (struct mirror_progress_forgotten){topic->id, records};
     }

@@ -93,14 +93,14 @@ static bool source_has_all(struct mirror_task *task, const struct image_topic **
     struct progress progress;
     const struct metadata_response *m = topics_ask(task, topics, count, false);
     bool all = true;
-    if (m == NULL)
+    if (m == nullptr)
         return false;
     const struct source_ends *ends = source_ends_read(task, m, topics, count, false);
     progress_gather(task, topics, count, false, &progress);
     for (int32_t at = 0; at < count; at++) {
         for (int32_t i = 0; all && i < topics[at]->partitions_count; i++) {
             const struct mirror_progress_partition *p = progress_find(&progress, topics[at]->id, i);
-            if (p == NULL || i >= ends[at].count || ends[at].offsets[i] < p->end)
+            if (p == nullptr || i >= ends[at].count || ends[at].offsets[i] < p->end)
                 all = task_problem(task,
                                    "It is not certain that the source has all of topic " SLICE_FMT
                                    ", partition %d. Run this again.",
@@ -130,7 +130,7 @@ bool way_back_follow(struct mirror_task *task, const struct image_topic **topics
             continue;
         }
         sealed[staying++] = *topic;
-        watch_hold(task, *topic, NULL, 0);
+        watch_hold(task, *topic, nullptr, 0);
         way_back_tell_sealed(task, *topic);
     }
     if (c.topics_count > 0)

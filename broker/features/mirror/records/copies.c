@@ -38,7 +38,7 @@ struct copy *copy_new(struct copied_topic *topic, int32_t index)
 int64_t copy_heard_ms(const struct copy *c)
 {
     const struct source_session *l = c->session;
-    bool speaks_for_it = l != NULL && l->heard_number > c->asked_after && c->why == NULL;
+    bool speaks_for_it = l != nullptr && l->heard_number > c->asked_after && c->why == nullptr;
     return speaks_for_it && c->heard_ms != NOT_HEARD ? MAX(l->heard_ms, c->heard_ms) : c->heard_ms;
 }
 
@@ -56,14 +56,14 @@ static void session_change(struct copy *c, struct source_session *to) ON(NET)
 {
     struct source_session *from = c->session;
     c->known_in = from == to ? c->known_in : 0;
-    if (from != NULL && from != to) {
+    if (from != nullptr && from != to) {
         fetcher_leave(from->fetcher, &c->key);
         copy_ask(c, false);
     }
     mutex_lock(&owner(c)->lock);
     c->session = to;
     mutex_unlock(&owner(c)->lock);
-    if (to == NULL)
+    if (to == nullptr)
         return;
     fetcher_follow(to->fetcher, &c->key);
     session_wake(to);
@@ -71,9 +71,9 @@ static void session_change(struct copy *c, struct source_session *to) ON(NET)
 
 void copy_free(struct copy *c)
 {
-    if (c == NULL)
+    if (c == nullptr)
         return;
-    session_change(c, NULL);
+    session_change(c, nullptr);
     list_remove(&c->rest_link);
     list_remove(&c->watch_link);
     mutex_lock(&owner(c)->lock);
@@ -92,12 +92,12 @@ void copy_place(struct copy *c)
 {
     bool runs = c->topic->runs && c->leader >= 0;
     list_remove(&c->rest_link);
-    session_change(c, runs ? session_get(c->topic->mirror, c->leader, &c->key) : NULL);
+    session_change(c, runs ? session_get(c->topic->mirror, c->leader, &c->key) : nullptr);
 }
 
 void copy_rest(struct copy *c, int64_t pause_ms)
 {
-    session_change(c, NULL);
+    session_change(c, nullptr);
     c->resume_ms = clock_monotonic_ms() + pause_ms;
     if (!list_is_linked(&c->rest_link))
         list_push_back(&owner(c)->resting, &c->rest_link);
@@ -108,16 +108,16 @@ void copy_say(struct copy *c, const char *fmt, ...)
 {
     char why[SOURCE_WHY_MAX];
     va_list args;
-    if (fmt == NULL && c->why == NULL)
+    if (fmt == nullptr && c->why == nullptr)
         return;
     va_start(args, fmt);
-    if (fmt != NULL)
+    if (fmt != nullptr)
         vsnprintf(why, sizeof(why), fmt, args);
     va_end(args);
     mutex_lock(&owner(c)->lock);
     c->heard_ms = copy_heard_ms(c);
     free(c->why);
-    c->why = fmt != NULL ? mem_strdup(why) : NULL;
+    c->why = fmt != nullptr ? mem_strdup(why) : nullptr;
     mutex_unlock(&owner(c)->lock);
 }
 
@@ -143,7 +143,7 @@ enum error_code copy_step(const struct mirrors *ms, const struct fetcher_key *ke
 {
     struct replica *r = replicas_find_usable(ms->parts.replicas, key->topic_id, key->index);
     enum error_code err =
-        r == NULL ? ERR_REPLICA_NOT_AVAILABLE : replica_mirror(r, writes, step, arg);
+        r == nullptr ? ERR_REPLICA_NOT_AVAILABLE : replica_mirror(r, writes, step, arg);
     replica_unref(r);
     return err;
 }
@@ -152,7 +152,7 @@ enum error_code copy_step(const struct mirrors *ms, const struct fetcher_key *ke
 
 static void submit(struct mirrors *ms, struct buffer *command)
 {
-    quorum_submit(ms->parts.quorum, command, REQUEST_MS, NULL, NULL);
+    quorum_submit(ms->parts.quorum, command, REQUEST_MS, nullptr, nullptr);
 }
 
 static void note_add(struct mirrors *ms, const struct fetcher_key *key, struct mirror_note note)
@@ -189,7 +189,7 @@ void topic_stop(struct copied_topic *t, const char *fmt, ...)
     vsnprintf(reason, sizeof(reason), fmt, args);
     va_end(args);
     FOR_EACH (c, t->copies.items, t->copies.count)
-        if (*c != NULL)
+        if (*c != nullptr)
             copy_say(*c, "%s", reason);
     if (topic_mirror_state(image_find_topic_by_id(t->mirror->all->img, t->id)) != MIRROR_FOLLOWING)
         return; /* a promotion fails by itself, and says why */
@@ -227,10 +227,10 @@ static void begun(void *arg)
 {
     thread_assert(&NET);
     struct beginning *b = arg;
-    struct copy *c = b->ms->stopped ? NULL : copy_find(b->ms, &b->key);
-    if (c != NULL && b->err == ERR_NONE)
+    struct copy *c = b->ms->stopped ? nullptr : copy_find(b->ms, &b->key);
+    if (c != nullptr && b->err == ERR_NONE)
         copy_place(c);
-    else if (c != NULL)
+    else if (c != nullptr)
         copy_rest(c, RETRY_MS);
     free(b);
 }
@@ -248,7 +248,7 @@ static void begin(struct copy *c, const struct mirror_need *need) ON(NET)
 {
     struct mirrors *ms = owner(c);
     struct replica *r = replicas_find(ms->parts.replicas, c->key.topic_id, c->key.index);
-    if (r == NULL)
+    if (r == nullptr)
         return;
     struct beginning *b = mem_alloc(sizeof(*b));
     *b = (struct beginning){.ms = ms, .key = c->key, .replica = r, .need = *need};
@@ -365,7 +365,7 @@ static enum error_code end_step(void *arg, struct partition *p, struct partition
 static bool end_note(struct mirrors *ms, const struct fetcher_key *key) ON(NET)
 {
     const struct image_topic *topic =
-        ms->img ? image_find_topic_by_id(ms->img, key->topic_id) : NULL;
+        ms->img ? image_find_topic_by_id(ms->img, key->topic_id) : nullptr;
     struct mirror_position end;
     if (topic_mirror_state(topic) != MIRROR_PROMOTED ||
         topic->partitions[key->index].leader != ms->parts.self->id)
@@ -383,7 +383,7 @@ static bool end_note(struct mirrors *ms, const struct fetcher_key *key) ON(NET)
 void mirrors_tick_soon(struct mirrors *ms)
 {
     struct timeval after = {.tv_usec = TICK_MS * 1000};
-    if (!evtimer_pending(ms->tick, NULL))
+    if (!evtimer_pending(ms->tick, nullptr))
         event_add(ms->tick, &after);
 }
 

@@ -63,7 +63,7 @@ static void topic_lost(struct copied_topic *t, enum error_code err) ON(NET)
     const char *reason = gone ? "the source no longer has this topic"
                               : "the source has another topic of this name now";
     FOR_EACH (c, t->copies.items, t->copies.count) {
-        if (*c == NULL)
+        if (*c == nullptr)
             continue;
         if (err == ERR_TOPIC_AUTHORIZATION_FAILED)
             copy_say(*c, "the mirror's user may not describe topic %.200s at the source", t->name);
@@ -90,10 +90,10 @@ static void topic_told(struct copied_topic *t, const struct metadata_topic_resul
     t->doubted_ms = 0;
     FOR_EACH (p, r->partitions, r->partitions_count)
         if ((uint32_t)p->partition_index < t->copies.count &&
-            t->copies.items[p->partition_index] != NULL)
+            t->copies.items[p->partition_index] != nullptr)
             partition_told(t->copies.items[p->partition_index], p);
     FOR_EACH (c, t->copies.items, t->copies.count)
-        if (*c != NULL && (*c)->leader < 0)
+        if (*c != nullptr && (*c)->leader < 0)
             copy_say(*c, "the partition has no leader at the source");
 }
 
@@ -102,7 +102,7 @@ static bool lacks_leader(const struct mirror *m)
     MAP_FOR_EACH (entry, &m->topics_by_name) {
         const struct copied_topic *t = entry->value;
         FOR_EACH (c, t->copies.items, t->copies.count)
-            if (*c != NULL && t->runs && (*c)->leader < 0)
+            if (*c != nullptr && t->runs && (*c)->leader < 0)
                 return true;
     }
     return false;
@@ -128,19 +128,19 @@ static void told(void *arg, const struct source_answer *a)
     thread_assert(&NET);
     struct mirror *m = arg;
     const struct metadata_response *r = a->response;
-    if (m->source == NULL)
+    if (m->source == nullptr)
         return;
     mirror_say(m, a->why);
-    for (int32_t i = 0; r != NULL && i < r->topics_count; i++) {
+    for (int32_t i = 0; r != nullptr && i < r->topics_count; i++) {
         struct copied_topic *t = map_find(&m->topics_by_name, r->topics[i].name);
-        if (t != NULL && t->runs)
+        if (t != nullptr && t->runs)
             topic_told(t, &r->topics[i]);
     }
-    FOR_EACH (l, m->sessions.items, r != NULL ? m->sessions.count : 0) {
+    FOR_EACH (l, m->sessions.items, r != nullptr ? m->sessions.count : 0) {
         (*l)->unsure = false;
         session_wake(*l);
     }
-    bool again = m->asks_again || r == NULL || lacks_leader(m);
+    bool again = m->asks_again || r == nullptr || lacks_leader(m);
     m->asking = m->asks_again = false;
     ask_in(m, again ? m->ask_pause_ms : ASK_EVERY_MS);
     m->ask_pause_ms = backoff_next_ms(ASK_PAUSE_MIN_MS, ASK_PAUSE_MAX_MS, m->ask_pause_ms);
@@ -184,7 +184,7 @@ void leaders_start(struct mirror *m)
     arena_init(&m->ask_arena, 0);
     m->ask_pause_ms = ASK_PAUSE_MIN_MS;
     m->ask_timer = evtimer_new(m->all->thread->base, on_ask, m);
-    CHECK(m->ask_timer != NULL);
+    CHECK(m->ask_timer != nullptr);
 }
 
 /* --- Where logs start --- */
@@ -204,19 +204,19 @@ static void starts_told(void *arg, const struct source_answer *a)
     const struct mirror *m = s->mirror;
     const struct list_offsets_response *r = a->response;
     struct map asked = {0};
-    for (size_t i = 0; m->source != NULL && i < s->count; i++) {
+    for (size_t i = 0; m->source != nullptr && i < s->count; i++) {
         struct copy *c = copy_find(m->all, &s->keys[i]);
-        if (c == NULL || c->session != NULL) /* it has been asked for again since */
+        if (c == nullptr || c->session != nullptr) /* it has been asked for again since */
             continue;
         copy_rest(c, RETRY_MS);
         map_put(&asked, MAP_KEY(c->key), c);
     }
-    for (int32_t i = 0; r != NULL && i < r->topics_count; i++) {
+    for (int32_t i = 0; r != nullptr && i < r->topics_count; i++) {
         const struct copied_topic *t = map_find(&m->topics_by_name, r->topics[i].name);
-        FOR_EACH (p, r->topics[i].partitions, t != NULL ? r->topics[i].partitions_count : 0) {
+        FOR_EACH (p, r->topics[i].partitions, t != nullptr ? r->topics[i].partitions_count : 0) {
             struct fetcher_key key = {t->id, p->partition_index, 0};
             struct copy *c = map_remove(&asked, MAP_KEY(key));
-            if (c != NULL && p->error_code == ERR_NONE)
+            if (c != nullptr && p->error_code == ERR_NONE)
                 copy_started(c, p->offset);
         }
     }

@@ -17,7 +17,7 @@ struct news {
 
 static void topic_free(struct mirrors *ms, struct copied_topic *t) ON(NET)
 {
-    if (t == NULL)
+    if (t == nullptr)
         return;
     FOR_EACH (c, t->copies.items, t->copies.count)
         copy_free(*c);
@@ -48,7 +48,7 @@ static struct mirror *mirror_find(const struct mirrors *ms, struct slice name)
     FOR_EACH (m, ms->list.items, ms->list.count)
         if (slice_equals_text(name, (*m)->name))
             return *m;
-    return NULL;
+    return nullptr;
 }
 
 static bool leads_any(const struct mirrors *ms, const struct image_topic *topic)
@@ -75,32 +75,33 @@ static void promoted_note(struct mirrors *ms, const struct image_topic *before,
 static void topic_apply(struct mirrors *ms, const struct image_topic *before,
                         const struct image_topic *topic) ON(NET)
 {
-    struct copied_topic *t = map_find(&ms->topics, MAP_KEY((topic != NULL ? topic : before)->id));
+    struct copied_topic *t =
+        map_find(&ms->topics, MAP_KEY((topic != nullptr ? topic : before)->id));
     enum mirror_state state = topic_mirror_state(topic);
     struct mirror *m = topic_is_mirrored(topic) && leads_any(ms, topic)
                            ? mirror_find(ms, topic->mirror->name)
-                           : NULL;
-    if (t != NULL && (t->mirror != m || !uuid_equal(t->source_id, topic->mirror->source_id))) {
+                           : nullptr;
+    if (t != nullptr && (t->mirror != m || !uuid_equal(t->source_id, topic->mirror->source_id))) {
         topic_free(ms, t);
-        t = NULL;
+        t = nullptr;
     }
     if (state == MIRROR_PROMOTED)
         promoted_note(ms, before, topic);
-    if (m == NULL)
+    if (m == nullptr)
         return;
-    t = t != NULL ? t : topic_new(m, topic);
+    t = t != nullptr ? t : topic_new(m, topic);
     t->runs = !m->paused && (state == MIRROR_FOLLOWING || state == MIRROR_CLOSING);
     t->doubted_ms = t->runs ? t->doubted_ms : 0;
     for (int32_t i = 0; i < topic->partitions_count; i++) {
         if ((size_t)i == t->copies.count)
-            vec_push(&t->copies, NULL);
+            vec_push(&t->copies, nullptr);
         struct copy **c = &t->copies.items[i];
         if (topic->partitions[i].leader != ms->parts.self->id) {
             copy_free(*c);
-            *c = NULL;
+            *c = nullptr;
             continue;
         }
-        *c = *c != NULL ? *c : copy_new(t, i);
+        *c = *c != nullptr ? *c : copy_new(t, i);
         (*c)->leader = t->runs ? (*c)->leader : -1;
         if (t->runs && (*c)->leader < 0)
             leaders_ask_now(m);
@@ -114,9 +115,9 @@ static void mirror_free(struct mirror *m) ON(NET)
 {
     struct source *source = m->source;
     struct map_entry *first;
-    m->source = NULL;
+    m->source = nullptr;
     source_free(source);
-    while ((first = map_next(&m->topics_by_name, NULL)) != NULL)
+    while ((first = map_next(&m->topics_by_name, nullptr)) != nullptr)
         topic_free(m->all, first->value);
     FOR_EACH (l, m->sessions.items, m->sessions.count)
         session_free(*l);
@@ -160,7 +161,7 @@ static struct mirror *mirror_new(struct mirrors *ms, const struct image_resource
 
 static bool has_same_source(const struct mirror *m, const struct image_resource *r)
 {
-    return r != NULL && slice_equals_text(setting_of(r, MIRROR_SOURCE), m->addresses) &&
+    return r != nullptr && slice_equals_text(setting_of(r, MIRROR_SOURCE), m->addresses) &&
            slice_equals_text(setting_of(r, MIRROR_GENERATION), m->generation) &&
            slice_equals_text(setting_of(r, MIRROR_CLUSTER_ID), m->cluster_id);
 }
@@ -182,10 +183,10 @@ static bool mirrors_sort_out(struct mirrors *ms, const struct image *img) ON(NET
         struct mirror *m = mirror_find(ms, r->name);
         bool paused = slice_equals_text(setting_of(r, MIRROR_IS_PAUSED), "true");
         char *rate = slice_to_text(setting_of(r, MIRROR_RATE));
-        int64_t bytes_per_second = MAX(strtoll(rate, NULL, 10), 0LL);
+        int64_t bytes_per_second = MAX(strtoll(rate, nullptr, 10), 0LL);
         free(rate);
-        changed = changed || m == NULL || m->paused != paused;
-        m = m != NULL ? m : mirror_new(ms, r);
+        changed = changed || m == nullptr || m->paused != paused;
+        m = m != nullptr ? m : mirror_new(ms, r);
         m->paused = paused;
         if (m->bytes_per_second == bytes_per_second)
             continue;
@@ -214,9 +215,9 @@ static void news_run(void *arg)
         image_unref(news.img);
         return;
     }
-    if (ms->tick == NULL)
+    if (ms->tick == nullptr)
         ms->tick = evtimer_new(ms->thread->base, on_tick, ms);
-    CHECK(ms->tick != NULL);
+    CHECK(ms->tick != nullptr);
     struct image *before = ms->img;
     ms->img = news.img;
     bool all = mirrors_sort_out(ms, ms->img);
@@ -227,14 +228,14 @@ static void news_run(void *arg)
     if (ms->list.count > 0)
         return;
     image_unref(ms->img); /* no further image comes */
-    ms->img = NULL;
+    ms->img = nullptr;
 }
 
 void mirrors_apply(struct mirrors *ms, const struct image *img)
 {
     int count;
     bool posted = ms->posts;
-    ms->posts = image_mirrors(img, &count) != NULL;
+    ms->posts = image_mirrors(img, &count) != nullptr;
     if (!posted && !ms->posts)
         return;
     struct news *news = mem_alloc(sizeof(*news));
@@ -261,7 +262,7 @@ static void stop_run(void *arg)
     FOR_EACH (m, ms->list.items, ms->list.count)
         mirror_free(*m);
     vec_deinit(&ms->list);
-    if (ms->tick != NULL)
+    if (ms->tick != nullptr)
         event_free(ms->tick);
     image_unref(ms->img);
 }
@@ -305,9 +306,9 @@ static enum error_code log_see(void *arg, struct partition *p, struct partition_
 
 static void copy_see(const struct copy *c, struct mirror_progress *out)
 {
-    const char *why = c->why != NULL       ? c->why
-                      : c->session != NULL ? c->session->why
-                                           : c->topic->mirror->why;
+    const char *why = c->why != nullptr       ? c->why
+                      : c->session != nullptr ? c->session->why
+                                              : c->topic->mirror->why;
     int64_t now_ms = clock_monotonic_ms();
     int64_t heard_ms = copy_heard_ms(c);
     snprintf(out->why, sizeof(out->why), "%s", why);
@@ -334,7 +335,7 @@ bool mirrors_progress(struct mirrors *ms, struct uuid topic_id, int32_t partitio
         return false;
     mutex_lock(&ms->lock);
     const struct copy *c = map_find(&ms->copies, MAP_KEY(key));
-    if (c != NULL)
+    if (c != nullptr)
         copy_see(c, out);
     mutex_unlock(&ms->lock);
     return true;

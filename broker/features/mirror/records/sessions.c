@@ -112,7 +112,7 @@ static void identity_take(struct source_session *l, struct copy *c, struct fetch
         c->known_in = l->life;
     if (err == ERR_NONE && has_batch) { /* an idle partition is in no later answer */
         copy_heard(c, answer->high_watermark, told_ms(l));
-        copy_say(c, NULL);
+        copy_say(c, nullptr);
     }
 }
 
@@ -149,7 +149,7 @@ static void partition_take(struct source_session *l, struct copy *c,
     else if (err != ERR_NONE)
         copy_say(c, "the log here cannot be written: %s", error_name(err));
     else
-        copy_say(c, NULL);
+        copy_say(c, nullptr);
     if (err != ERR_NONE) {
         copy_rest(c, RETRY_MS);
     } else if (t.need.kind == NEED_START) {
@@ -181,11 +181,11 @@ static size_t topic_take(struct source_session *l, int64_t number, int16_t versi
                                        : map_find(&m->topics_by_name, r->topic);
     size_t bytes = 0;
     FOR_EACH (p, r->partitions, r->partitions_count) {
-        bool known = t != NULL && (uint32_t)p->partition_index < t->copies.count;
-        struct copy *c = known ? t->copies.items[p->partition_index] : NULL;
+        bool known = t != nullptr && (uint32_t)p->partition_index < t->copies.count;
+        struct copy *c = known ? t->copies.items[p->partition_index] : nullptr;
         int32_t epoch;
         bytes += p->records.bytes.size;
-        if (c != NULL && c->session == l && fetcher_takes(l->fetcher, number, &c->key, &epoch))
+        if (c != nullptr && c->session == l && fetcher_takes(l->fetcher, number, &c->key, &epoch))
             converted_take(l, c, *p, unknown);
     }
     return bytes;
@@ -196,13 +196,13 @@ static void failed(struct source_session *l, const struct source_answer *a) ON(N
     const struct fetch_response *r = a->response;
     char why[SOURCE_WHY_MAX];
     l->life++;
-    if (r != NULL && (r->error_code == ERR_FETCH_SESSION_ID_NOT_FOUND ||
-                      r->error_code == ERR_INVALID_FETCH_SESSION_EPOCH))
+    if (r != nullptr && (r->error_code == ERR_FETCH_SESSION_ID_NOT_FOUND ||
+                         r->error_code == ERR_INVALID_FETCH_SESSION_EPOCH))
         return; /* the next request opens a session */
-    if (r != NULL)
+    if (r != nullptr)
         snprintf(why, sizeof(why), "broker %d of the source answers %s", l->broker,
                  error_name((enum error_code)r->error_code));
-    session_say(l, r != NULL ? why : a->why);
+    session_say(l, r != nullptr ? why : a->why);
     l->unsure = true;
     leaders_doubt(l->mirror);
 }
@@ -218,10 +218,11 @@ static void answered(void *arg, const struct source_answer *a)
     size_t bytes = 0;
     l->number = 0;
     arena_deinit(&l->arena);
-    if (m->source == NULL)
+    if (m->source == nullptr)
         return;
-    enum error_code err = r != NULL ? (enum error_code)r->error_code : ERR_NETWORK_EXCEPTION;
-    bool takes = fetcher_answered(l->fetcher, number, err, r != NULL ? r->session_id : 0, now_ms);
+    enum error_code err = r != nullptr ? (enum error_code)r->error_code : ERR_NETWORK_EXCEPTION;
+    bool takes =
+        fetcher_answered(l->fetcher, number, err, r != nullptr ? r->session_id : 0, now_ms);
     if (err != ERR_NONE)
         failed(l, a);
     for (int32_t i = 0; takes && i < r->responses_count; i++)
@@ -230,7 +231,7 @@ static void answered(void *arg, const struct source_answer *a)
      * keeps its news back. */
     if (err == ERR_NONE && (r->throttle_time_ms <= 0 || r->responses_count > 0))
         session_heard(l, number);
-    if (r != NULL && r->throttle_time_ms > 0)
+    if (r != nullptr && r->throttle_time_ms > 0)
         l->resume_ms = now_ms + MIN(r->throttle_time_ms, THROTTLE_MS_MAX);
     if (m->bytes_per_second > 0)
         m->paid_us =
@@ -277,7 +278,7 @@ static bool position_of(void *arg, const struct fetcher_key *key, struct fetcher
 static bool topic_translate(struct source_session *l, struct uuid *id, struct slice *name)
 {
     const struct copied_topic *t = map_find(&l->mirror->all->topics, MAP_KEY(*id));
-    if (t == NULL)
+    if (t == nullptr)
         return false;
     *name = arena_text(&l->arena, t->name);
     *id = t->source_id;
@@ -380,7 +381,7 @@ struct source_session *session_get(struct mirror *m, int32_t broker, const struc
     l->life = 1;
     l->fetcher = fetcher_new(BACKOFF_MS, PARTITION_BYTES);
     l->timer = evtimer_new(m->all->thread->base, on_turn, l);
-    CHECK(l->timer != NULL);
+    CHECK(l->timer != nullptr);
     vec_push(&m->sessions, l);
     return l;
 }

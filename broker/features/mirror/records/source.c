@@ -103,7 +103,7 @@ static struct place *place_find(const struct source *s, int32_t broker)
     FOR_EACH (p, s->places.items, s->places.count)
         if (p->broker == broker)
             return p;
-    return NULL;
+    return nullptr;
 }
 
 static void place_note(struct source *s, int32_t broker, struct slice host, int32_t port)
@@ -112,8 +112,8 @@ static void place_note(struct source *s, int32_t broker, struct slice host, int3
     if (host.size == 0 || host.size >= sizeof(new.host) || port < 1 || port > UINT16_MAX)
         return;
     memcpy(new.host, host.data, host.size);
-    struct place *old = broker >= 0 ? place_find(s, broker) : NULL;
-    if (old != NULL)
+    struct place *old = broker >= 0 ? place_find(s, broker) : nullptr;
+    if (old != nullptr)
         *old = new;
     else if (s->places.count < BROKERS_MAX)
         vec_push(&s->places, new);
@@ -155,7 +155,7 @@ static void call_end(struct call *c, int err, const char *why, const void *respo
     const struct source_login *login = c->connection->login;
     struct source_answer answer = {err,        why,
                                    c->version, versions_level(&c->connection->versions),
-                                   response,   login != NULL ? login->user : NULL};
+                                   response,   login != nullptr ? login->user : nullptr};
     c->answered(c->arg, &answer);
     free(c);
     release(s);
@@ -169,8 +169,8 @@ static void connection_close(struct connection *l) ON(NET)
         sasl_client_deinit(&l->sasl);
     free(l->versions.api_keys);
     l->versions = (struct api_versions_response){0};
-    l->client = NULL;
-    l->login = NULL;
+    l->client = nullptr;
+    l->login = nullptr;
     l->up = l->logs_in = false;
     l->renew_ms = 0;
     client_free(client);
@@ -183,14 +183,14 @@ static void waiting_fail(struct connection *l, int err, const char *why)
     list_init(&failed);
     list_splice(&failed, &l->waiting);
     l->tries = 0;
-    while ((link = list_pop_front(&failed)) != NULL)
-        call_end(CONTAINER_OF(link, struct call, link), err, why, NULL);
+    while ((link = list_pop_front(&failed)) != nullptr)
+        call_end(CONTAINER_OF(link, struct call, link), err, why, nullptr);
 }
 
 static void login_forget(struct source *s)
 {
     source_login_unref(s->login);
-    s->login = NULL;
+    s->login = nullptr;
 }
 
 /* Ends a connection that is not up yet. */
@@ -208,12 +208,12 @@ static void connection_fail(struct connection *l, int err, const char *fmt, ...)
     connection_close(l);
     l->turn++;
     if (l->broker == SOURCE_ANY && err != -EACCES && err != -EXDEV &&
-        ++l->tries < s->places.count && s->login != NULL) {
+        ++l->tries < s->places.count && s->login != nullptr) {
         connection_start(l);
         return;
     }
     /* A source that is down must not cost a token for each attempt. */
-    if (err != -ECONNREFUSED || s->login == NULL || s->login->stale_ms == 0)
+    if (err != -ECONNREFUSED || s->login == nullptr || s->login->stale_ms == 0)
         login_forget(s);
     waiting_fail(l, err, why);
 }
@@ -223,12 +223,12 @@ static void connection_broke(struct connection *l, int err) ON(NET)
     bool connected = err == -ECONNRESET || err == -EBADMSG || err == -EPIPE;
     if (err == -EPROTO)
         connection_fail(l, err, "failed in TLS: %s", client_reason(l->client));
-    else if (connected && l->versions.api_keys == NULL)
+    else if (connected && l->versions.api_keys == nullptr)
         connection_fail(l, err, "does not answer as Kafka 2.8 or later. %s %s",
-                        l->login->tls != NULL ? "Check security.protocol and the certificates in"
-                                              : "If it needs TLS, set security.protocol in",
+                        l->login->tls != nullptr ? "Check security.protocol and the certificates in"
+                                                 : "If it needs TLS, set security.protocol in",
                         l->login->path);
-    else if (connected && l->login->mechanism == NULL)
+    else if (connected && l->login->mechanism == nullptr)
         connection_fail(l, -EACCES, "closed the connection. If it needs a login, set one in %s",
                         l->login->path);
     else
@@ -268,7 +268,7 @@ static void call_answered(void *arg, int err, const void *response)
 static void waiting_send(struct connection *l) ON(NET)
 {
     struct list *link;
-    while (l->up && (link = list_pop_front(&l->waiting)) != NULL) {
+    while (l->up && (link = list_pop_front(&l->waiting)) != nullptr) {
         struct call *c = CONTAINER_OF(link, struct call, link);
         const struct source_request *r = &c->request;
         char why[SOURCE_WHY_MAX];
@@ -281,7 +281,7 @@ static void waiting_send(struct connection *l) ON(NET)
         }
         snprintf(why, sizeof(why), "%.100s:%d does not serve %s in version %d or later", l->at.host,
                  l->at.port, api_find(r->api_key)->name, r->version_min);
-        call_end(c, -ENOTSUP, why, NULL);
+        call_end(c, -ENOTSUP, why, nullptr);
     }
 }
 
@@ -330,15 +330,15 @@ static void cluster_told(struct connection *l, const void *response)
         connection_fail(l, -EAGAIN, "has no cluster id yet");
         return;
     }
-    if (s->cluster_id == NULL)
+    if (s->cluster_id == nullptr)
         s->cluster_id = slice_to_text(id);
     if (!slice_equals_text(id, s->cluster_id)) {
         connection_fail(l, -EXDEV, "belongs to cluster " SLICE_FMT ", not to %.64s", SLICE_ARG(id),
                         s->cluster_id);
         return;
     }
-    if (s->generation != NULL && r->generation >= 0 &&
-        r->generation != strtoll(s->generation, NULL, 10)) {
+    if (s->generation != nullptr && r->generation >= 0 &&
+        r->generation != strtoll(s->generation, nullptr, 10)) {
         connection_fail(l, -EXDEV,
                         "was restored, and this copy may have more. Keep the copy with millrace "
                         "mirror failover, or follow with millrace mirror resume --cut");
@@ -357,7 +357,7 @@ static void cluster_ask(struct connection *l) ON(NET)
     metadata_request_init(&in);
     in.topics_count = 0;
     in.allow_auto_topic_creation = false;
-    in.wants_generation = l->source->generation != NULL;
+    in.wants_generation = l->source->generation != nullptr;
     greet(l, API_METADATA, versions_choose(&l->versions, API_METADATA, METADATA_VERSION), &in,
           cluster_told);
 }
@@ -379,7 +379,7 @@ static void login_told(struct connection *l, const void *response)
         cluster_ask(l);
     else
         connection_fail(l, -EACCES, "refused the login of %.64s: " SLICE_FMT,
-                        l->login->user != NULL ? l->login->user : "the token",
+                        l->login->user != nullptr ? l->login->user : "the token",
                         SLICE_ARG(buffer_slice(&why)));
     buffer_deinit(&why);
 }
@@ -408,7 +408,7 @@ static void versions_told(struct connection *l, const void *response)
         connection_fail(l, -ENOTSUP, "is no broker of Kafka 2.8 or later");
         return;
     }
-    if (l->login->mechanism == NULL) {
+    if (l->login->mechanism == nullptr) {
         cluster_ask(l);
         return;
     }
@@ -425,7 +425,7 @@ static void connection_start(struct connection *l)
                                                      : place_find(s, l->broker);
     struct api_versions_request in;
     char why[SOURCE_WHY_MAX];
-    if (at == NULL) {
+    if (at == nullptr) {
         snprintf(why, sizeof(why), "the source has not named the address of broker %d", l->broker);
         waiting_fail(l, -EHOSTUNREACH, why);
         return;
@@ -447,7 +447,7 @@ static void connection_start(struct connection *l)
 static void fail_down_lines(struct source *s, const char *why)
 {
     for (size_t i = 0; i < s->connections.count; i++)
-        if (s->connections.items[i]->client == NULL)
+        if (s->connections.items[i]->client == nullptr)
             waiting_fail(s->connections.items[i], -EINVAL, why);
 }
 
@@ -460,7 +460,7 @@ static void reading_ended(void *arg)
     snprintf(why, sizeof(why), SLICE_FMT, SLICE_ARG(buffer_slice(&r->why)));
     s->reading = false;
     s->login = r->login;
-    if (r->login == NULL)
+    if (r->login == nullptr)
         fail_down_lines(s, why);
     else if (!s->freed)
         event_active(s->turn, EV_TIMEOUT, 0);
@@ -496,7 +496,8 @@ static void on_turn(evutil_socket_t fd, short what, void *arg)
     thread_assert(&NET);
     struct source *s = arg;
     s->holds++;
-    if (s->login != NULL && s->login->stale_ms != 0 && s->login->stale_ms <= clock_monotonic_ms())
+    if (s->login != nullptr && s->login->stale_ms != 0 &&
+        s->login->stale_ms <= clock_monotonic_ms())
         login_forget(s);
     if (!s->addresses_good)
         fail_down_lines(s, "the source's address must be host:port, or several with commas");
@@ -506,9 +507,9 @@ static void on_turn(evutil_socket_t fd, short what, void *arg)
             connection_close(l);
         if (l->up)
             waiting_send(l);
-        else if (l->client != NULL || list_is_empty(&l->waiting))
+        else if (l->client != nullptr || list_is_empty(&l->waiting))
             continue;
-        else if (s->login != NULL)
+        else if (s->login != nullptr)
             connection_start(l);
         else
             reading_start(s);
@@ -524,18 +525,19 @@ struct source *source_new(struct net_thread *thread, const struct source_options
     s->dir = config_text(options->config, CONFIG_MIRROR_DIR);
     s->name = slice_to_text(options->name);
     s->addresses = slice_to_text(options->addresses);
-    s->cluster_id = slice_is_null(options->cluster_id) ? NULL : slice_to_text(options->cluster_id);
-    s->generation = options->generation.size > 0 ? slice_to_text(options->generation) : NULL;
+    s->cluster_id =
+        slice_is_null(options->cluster_id) ? nullptr : slice_to_text(options->cluster_id);
+    s->generation = options->generation.size > 0 ? slice_to_text(options->generation) : nullptr;
     s->addresses_good = addresses_read(s);
     s->holds = 1;
     s->turn = evtimer_new(thread->base, on_turn, s);
-    CHECK(s->turn != NULL);
+    CHECK(s->turn != nullptr);
     return s;
 }
 
 void source_free(struct source *s)
 {
-    if (s == NULL)
+    if (s == nullptr)
         return;
     s->freed = true;
     for (size_t i = 0; i < s->connections.count; i++) {
@@ -575,5 +577,5 @@ void source_send(struct source *s, const struct source_request *request, source_
 int64_t source_moved_ms(struct source *s, int32_t broker, int connection_id)
 {
     const struct client *client = connection_get(s, broker, connection_id)->client;
-    return client != NULL ? client_moved_ms(client) : 0;
+    return client != nullptr ? client_moved_ms(client) : 0;
 }

@@ -32,7 +32,7 @@ static enum schemas_state state_of(const struct mirror_task *task)
 bool schemas_urls_are_valid(struct slice urls)
 {
     FOR_EACH (c, urls.data, urls.size)
-        if (strchr("@?#", *c) != NULL)
+        if (strchr("@?#", *c) != nullptr)
             return false;
     for (struct slice url, scheme; names_next(&urls, &url);)
         if (!slice_next(&url, ':', &scheme) || names_find_word("http,https", scheme) < 0 ||
@@ -46,7 +46,7 @@ static int64_t stamp_ask(struct mirror_task *task)
 {
     const struct metadata_response *m = task_ask(
         task, SOURCE_ANY, API_METADATA, &(struct metadata_request){.wants_generation = true});
-    return m != NULL ? MAX(m->schemas_stamp, 0) : -1;
+    return m != nullptr ? MAX(m->schemas_stamp, 0) : -1;
 }
 
 /* Above 0 if there is a registry to follow. -1: a problem. */
@@ -216,12 +216,12 @@ bool schemas_went_back(struct mirror_task *task)
 /* Like registry_ask(), but this cluster's registry counts, too, if the other one can take it. */
 static int64_t turn_ask(struct mirror_task *task)
 {
-    if (!task_copies(task, "schemas") || schemas_holder(task->img) != NULL ||
+    if (!task_copies(task, "schemas") || schemas_holder(task->img) != nullptr ||
         level_of(task->img) < LEVEL_SCHEMA_MIRRORS)
         return 0;
     const struct metadata_response *m = task_ask(
         task, SOURCE_ANY, API_METADATA, &(struct metadata_request){.wants_generation = true});
-    if (m == NULL)
+    if (m == nullptr)
         return -1;
     return m->schemas_stamp > 0 ||
            (m->generation >= 0 && registry_stamp(task->parts->subsystems->registry, task->img) > 0);

@@ -8,11 +8,12 @@ static const struct mirror_facts_response *ask(struct mirror_task *task,
                                                struct mirror_facts_request in)
 {
     const struct mirror_facts_response *out = task_ask(task, SOURCE_ANY, API_MIRROR_FACTS, &in);
-    if (out == NULL || (out->error_code == ERR_NONE && (out->has_schemas || out->pages_count > 0)))
+    if (out == nullptr ||
+        (out->error_code == ERR_NONE && (out->has_schemas || out->pages_count > 0)))
         return out;
     task_denied(task, out->error_code ?: ERR_UNSUPPORTED_VERSION, "its schemas",
                 "ALTER on the cluster. Or add --registry URL, or --without schemas");
-    return NULL;
+    return nullptr;
 }
 
 bool listing_read(struct mirror_task *task, const struct image *img, struct listing *out)
@@ -22,7 +23,7 @@ bool listing_read(struct mirror_task *task, const struct image *img, struct list
         return listing_read_http(task, img, out);
     const struct mirror_facts_response *facts =
         ask(task, (struct mirror_facts_request){.wants_schemas = true});
-    if (facts == NULL)
+    if (facts == nullptr)
         return false;
     out->is_exact = true;
     out->highest_id = facts->highest_id;
@@ -55,7 +56,7 @@ bool listing_complete(struct mirror_task *task, struct listed **versions, size_t
     struct slice *paths = TASK_ARRAY(task, struct slice, count);
     int32_t wanted = 0;
     FOR_EACH (v, versions, count) {
-        if ((*v)->body != NULL)
+        if ((*v)->body != nullptr)
             continue;
         lacking[wanted] = *v;
         paths[wanted++] = listing_path_of(&task->arena, *v);
@@ -64,11 +65,11 @@ bool listing_complete(struct mirror_task *task, struct listed **versions, size_t
         struct mirror_facts_request in = {.paths = paths + at,
                                           .paths_count = MIN(wanted - at, PATHS_AT_ONCE)};
         const struct mirror_facts_response *facts = ask(task, in);
-        if (facts == NULL || facts->pages_count <= 0)
+        if (facts == nullptr || facts->pages_count <= 0)
             return false;
         for (int32_t i = 0; i < facts->pages_count && at < wanted; i++, at++) {
             const struct json *body = json_read(&task->arena, facts->pages[i].body);
-            lacking[at]->body = sr_number(body, "id") == lacking[at]->id ? body : NULL;
+            lacking[at]->body = sr_number(body, "id") == lacking[at]->id ? body : nullptr;
         }
     }
     return true;

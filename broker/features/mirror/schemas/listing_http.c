@@ -46,14 +46,14 @@ static struct sr_remote *connect_by(struct mirror_task *task, struct settings *f
     struct slice urls = mirror_setting(task->mirror, MIRROR_REGISTRY);
     struct sr_remote_options options = {TIMEOUT_MS, RETRIES, .stopped = &task->canceled};
     struct settings jaas = {0};
-    struct sr_remote *remote = NULL;
+    struct sr_remote *remote = nullptr;
     if (settings_finish(file, is_used, why) < 0 || !file_allows(file, urls, why))
-        return NULL;
+        return nullptr;
     settings_put(file, SR_URL,
                  (const char *)arena_printf(&task->arena, SLICE_FMT, SLICE_ARG(urls)).data);
     if (!sr_settings_inherit_login(file))
         return sr_remote_new(file, options, why);
-    if (settings_jaas(file, NULL, &jaas, why) == 0) {
+    if (settings_jaas(file, nullptr, &jaas, why) == 0) {
         options.user = setting(file, "sasl.username") ?: setting(&jaas, "sasl.username");
         options.password = setting(file, "sasl.password") ?: setting(&jaas, "sasl.password");
         remote = sr_remote_new(file, options, why);
@@ -64,7 +64,7 @@ static struct sr_remote *connect_by(struct mirror_task *task, struct settings *f
 
 struct sr_remote *listing_connect(struct mirror_task *task, struct buffer *why)
 {
-    const char *dir = config_text(task->parts->config, CONFIG_MIRROR_DIR) ?: "", *error = NULL;
+    const char *dir = config_text(task->parts->config, CONFIG_MIRROR_DIR) ?: "", *error = nullptr;
     struct slice text =
         arena_printf(&task->arena, "%s/" SLICE_FMT ".properties", dir, SLICE_ARG(task->name));
     const char *path = (const char *)text.data;
@@ -73,7 +73,7 @@ struct sr_remote *listing_connect(struct mirror_task *task, struct buffer *why)
         error = settings_load(&file, path);
         buffer_printf(why, "cannot use %s: %s", path, error ?: "");
     }
-    struct sr_remote *remote = error == NULL ? connect_by(task, &file, why) : NULL;
+    struct sr_remote *remote = error == nullptr ? connect_by(task, &file, why) : nullptr;
     properties_deinit(&file.all);
     return remote;
 }
@@ -117,7 +117,7 @@ static bool pages_read(struct reading *r, enum json_kind kind, bool are_settings
                        const struct json ***out)
 {
     struct arena *arena = r->session.arena;
-    const struct mirror_facts_page *page = NULL;
+    const struct mirror_facts_page *page = nullptr;
     *out = arena_need(arena, sizeof(**out) * (r->paths.count + 1));
     for (size_t i = 0; i < r->paths.count; i++, page++) {
         if (arena->used_bytes > BYTES_MAX)
@@ -126,7 +126,7 @@ static bool pages_read(struct reading *r, enum json_kind kind, bool are_settings
             page = sr_pages_get(r->session.client, r->paths.items + i,
                                 MIN(r->paths.count - i, PATHS_AT_ONCE), arena);
         const struct json *body = json_read(arena, page->body);
-        if (page->status == SR_OK && body != NULL && body->kind == kind)
+        if (page->status == SR_OK && body != nullptr && body->kind == kind)
             (*out)[i] = body;
         else if (!is_absent(page->status, body, are_settings))
             return page_fail(r, r->paths.items[i], page, body);
@@ -145,11 +145,11 @@ static bool subjects_read(struct reading *r)
     FOR_EACH (name, names, count)
         if (subject_plain(*name).size > 0)
             map_put(&r->subjects, *name, r);
-    for (const struct schema_subject *s = NULL;
-         (s = schemas_subjects(r->img, SLICE(""), s)) != NULL;)
-        if (schemas_versions(r->img, s->name, NULL) != NULL && !subject_is_stray(s->name))
+    for (const struct schema_subject *s = nullptr;
+         (s = schemas_subjects(r->img, SLICE(""), s)) != nullptr;)
+        if (schemas_versions(r->img, s->name, nullptr) != nullptr && !subject_is_stray(s->name))
             map_put(&r->subjects, s->name, r);
-    return names != NULL;
+    return names != nullptr;
 }
 
 /* It is called for all versions first. So one that is added meanwhile does not look deleted. */
@@ -163,7 +163,7 @@ static bool numbers_read(struct reading *r, bool deleted)
         return false;
     MAP_FOR_EACH (subject, &r->subjects) {
         struct slice name = arena_copy(arena, subject->key);
-        for (const struct json *it = *list != NULL ? (*list)->first : NULL; it != NULL;
+        for (const struct json *it = *list != nullptr ? (*list)->first : nullptr; it != nullptr;
              it = it->next) {
             int64_t number;
             if (!slice_to_number(it->text, 1, INT32_MAX, &number))
@@ -203,8 +203,8 @@ static int8_t word_of(const struct json *map, const char *key, const char *words
 /* False and true are stored as 1 and 2. */
 static int8_t switch_of(const struct json *map, const char *key)
 {
-    const struct json *value = map != NULL ? json_get(map, key) : NULL;
-    return value != NULL && value->kind != JSON_NULL ? 1 + (value->kind == JSON_TRUE) : 0;
+    const struct json *value = map != nullptr ? json_get(map, key) : nullptr;
+    return value != nullptr && value->kind != JSON_NULL ? 1 + (value->kind == JSON_TRUE) : 0;
 }
 
 /* The global mode is not copied, so that a source can be frozen for the move. Some registries then
@@ -246,7 +246,7 @@ bool listing_read_http(struct mirror_task *task, const struct image *img, struct
     struct sr_remote *remote = listing_connect(task, &why);
     struct reading r = {
         {sr_remote_client(remote), &task->arena, .why = buffer_slice(&why)}, img, .out = out};
-    bool whole = remote != NULL && subjects_read(&r) && numbers_read(&r, true) &&
+    bool whole = remote != nullptr && subjects_read(&r) && numbers_read(&r, true) &&
                  numbers_read(&r, false) && bodies_read(&r) && settings_read(&r);
     if (!whole)
         task_problem(task, "Node %d cannot read the source's registry: " SLICE_FMT "%s",

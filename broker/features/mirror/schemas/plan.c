@@ -35,9 +35,9 @@ struct subject_settings *listing_add_subject(struct listing *l, struct arena *ar
 bool listed_may_clash(const struct listed *v, const struct image *img)
 {
     const struct image_schema *s = schemas_find(img, subject_context(v->subject), v->id);
-    const struct json *text = v->body != NULL ? json_get(v->body, "schema") : NULL;
-    return s != NULL && !uuid_equal(s->keys[SCHEMA_KEY_GUID], v->guid) &&
-           (text == NULL || !slice_equal(text->text, s->text));
+    const struct json *text = v->body != nullptr ? json_get(v->body, "schema") : nullptr;
+    return s != nullptr && !uuid_equal(s->keys[SCHEMA_KEY_GUID], v->guid) &&
+           (text == nullptr || !slice_equal(text->text, s->text));
 }
 
 static void settings_add(struct schema_plan *p, const struct image *img, struct slice name,
@@ -53,12 +53,13 @@ static void settings_add(struct schema_plan *p, const struct image *img, struct 
 static void extras_add(struct schema_plan *p, const struct listing *l, const struct image *img,
                        struct slice subject, struct arena *arena)
 {
-    if (map_find(&l->settings, subject) == NULL)
+    if (map_find(&l->settings, subject) == nullptr)
         settings_add(p, img, subject, (struct subject_settings){0});
-    for (const struct schema_version *v = NULL; (v = schemas_versions(img, subject, v)) != NULL;) {
+    for (const struct schema_version *v = nullptr;
+         (v = schemas_versions(img, subject, v)) != nullptr;) {
         const struct listed *there =
             map_find(&l->versions, listing_key(arena, subject, v->version));
-        if (there == NULL || there->id != v->id || there->clashes)
+        if (there == nullptr || there->id != v->id || there->clashes)
             vec_push(&p->drops, *v);
     }
 }
@@ -67,13 +68,14 @@ struct schema_plan schema_plan_make(const struct listing *l, const struct image 
                                     struct arena *arena)
 {
     struct schema_plan p = {0};
-    for (const struct schema_subject *s = NULL; (s = schemas_subjects(img, SLICE(""), s)) != NULL;)
+    for (const struct schema_subject *s = nullptr;
+         (s = schemas_subjects(img, SLICE(""), s)) != nullptr;)
         if (!subject_is_stray(s->name))
             extras_add(&p, l, img, s->name, arena);
     MAP_FOR_EACH (entry, &l->versions) {
         struct listed *there = entry->value;
         const struct schema_version *v = schemas_version(img, there->subject, there->version);
-        if (v == NULL || v->id != there->id || v->deleted != there->deleted || there->clashes)
+        if (v == nullptr || v->id != there->id || v->deleted != there->deleted || there->clashes)
             vec_push(&p.puts, there);
     }
     MAP_FOR_EACH (entry, &l->settings)

@@ -62,9 +62,9 @@ static bool commit(struct round *r, struct buffer *command)
 static struct subject_seen seen(const struct round *r, struct slice subject)
 {
     const int64_t *own = map_find(&r->revisions, subject);
-    return (struct subject_seen){subject,
-                                 own != NULL ? *own : schemas_subject(r->before, subject).revision,
-                                 schemas_settings(r->now, subject), r->task->name};
+    return (struct subject_seen){
+        subject, own != nullptr ? *own : schemas_subject(r->before, subject).revision,
+        schemas_settings(r->now, subject), r->task->name};
 }
 
 static bool subject_change(struct round *r, struct slice subject, struct buffer *command)
@@ -96,7 +96,7 @@ static struct registry_import import_of(struct round *r, const struct listed *v)
     buffer_printf(&body, "{\"deleted\":%s", v->deleted ? "true" : "false");
     json_key_number(&body, "version", v->version);
     FOR_EACH (key, KEYS, ARRAY_COUNT(KEYS)) {
-        if (json_get(v->body, *key) == NULL)
+        if (json_get(v->body, *key) == nullptr)
             continue;
         json_key(&body, *key);
         json_write(&body, json_get(v->body, *key), false);
@@ -126,7 +126,7 @@ static void refusal_tell(struct round *r, const struct listed *v, struct slice w
 
 static bool put(struct round *r, const struct listed *v)
 {
-    if (v->body == NULL ||
+    if (v->body == nullptr ||
         seen(r, v->subject).revision != schemas_subject(r->now, v->subject).revision)
         return overtaken(r);
     struct registry_import made = import_of(r, v);
@@ -144,8 +144,9 @@ static bool awaits_reference(struct round *r, const struct listed *v)
     size_t count = sr_version_read(&arena, v->body, &read) ? read.references_count : 0;
     FOR_EACH (it, read.references, count) {
         struct slice subject = sr_referred(&arena, v->subject, it);
-        waits |= schemas_version(r->now, subject, it->version) == NULL &&
-                 map_find(&r->listing.versions, listing_key(&arena, subject, it->version)) != NULL;
+        waits |=
+            schemas_version(r->now, subject, it->version) == nullptr &&
+            map_find(&r->listing.versions, listing_key(&arena, subject, it->version)) != nullptr;
     }
     arena_deinit(&arena);
     return waits;
@@ -178,7 +179,7 @@ static bool drop(struct round *r, const struct schema_version *v)
     LOG_INFO("removed a schema's version that the source lacks",
              "mirror=" SLICE_FMT " subject=\"" SLICE_FMT "\" version=%d id=%d id_stays=%d",
              SLICE_ARG(r->task->name), SLICE_ARG(v->subject), v->version, v->id,
-             schemas_find(r->now, v->context, v->id) != NULL);
+             schemas_find(r->now, v->context, v->id) != nullptr);
     return true;
 }
 
@@ -197,7 +198,7 @@ static bool steps_take(struct round *r)
             return false;
     }
     /* Until the joining began, clients could add versions that the plan does not know. */
-    bool knew_all = schemas_holder(r->before) != NULL;
+    bool knew_all = schemas_holder(r->before) != nullptr;
     if (knew_all && !state_change(r, SCHEMAS_FOLLOWING))
         return false;
     r->stuck = r->refused && r->listing.is_exact;
@@ -217,7 +218,7 @@ static bool clashes_find(struct round *r)
     if (!listing_complete(r->task, all, count))
         return false;
     FOR_EACH (v, all, count) {
-        if ((*v)->body == NULL)
+        if ((*v)->body == nullptr)
             return overtaken(r);
         struct registry_import made = import_of(r, *v);
         buffer_deinit(&made.command);
@@ -255,7 +256,7 @@ static bool is_free(struct round *r)
     if (level_of(r->before) < LEVEL_SCHEMA_MIRRORS)
         return task_problem(r->task, "Copying schemas needs a finished upgrade: millrace cluster "
                                      "upgrade. " LEAVE_IT);
-    return holder == NULL || slice_equal(holder->name, r->task->name) ||
+    return holder == nullptr || slice_equal(holder->name, r->task->name) ||
            task_problem(r->task,
                         "The registry here follows mirror " SLICE_FMT " already. " LEAVE_IT,
                         SLICE_ARG(holder->name));

@@ -25,9 +25,9 @@ bool choice_has(const struct image_resource *mirror, const struct regex *topics,
                 const struct regex *except, struct slice name)
 {
     return topic_name_valid(name) &&
-           topic_allows(topic_kind_of_name(name), TOPIC_COPY_BY_MIRROR, NULL) == ERR_NONE &&
-           (topics == NULL || regex_matches(topics, name)) &&
-           (except == NULL || !regex_matches(except, name)) &&
+           topic_allows(topic_kind_of_name(name), TOPIC_COPY_BY_MIRROR, nullptr) == ERR_NONE &&
+           (topics == nullptr || regex_matches(topics, name)) &&
+           (except == nullptr || !regex_matches(except, name)) &&
            (!is_of_provider(name) || is_spelled_out(mirror, name));
 }
 
@@ -40,7 +40,7 @@ static struct regex *pattern_of(const struct image_resource *mirror, const char 
 {
     struct slice text = mirror_setting(mirror, key);
     struct regex *re;
-    return !slice_is_null(text) && regex_new(REGEX_RE2, text, &re, NULL) == 0 ? re : NULL;
+    return !slice_is_null(text) && regex_new(REGEX_RE2, text, &re, nullptr) == 0 ? re : nullptr;
 }
 
 bool claims_have(struct claims *c, const struct image *img, struct slice name)

@@ -95,7 +95,7 @@ bool pair_failed_over(const struct image_topic *topic)
 
 bool pair_is_split(const struct image_topic *topic, struct pair_side there)
 {
-    bool reversed = topic->mirror != NULL && (topic->mirror->attempt & PROMOTE_REVERSES) != 0 &&
+    bool reversed = topic->mirror != nullptr && (topic->mirror->attempt & PROMOTE_REVERSES) != 0 &&
                     !MUTANT(MUTANT_PAIR_SPLIT_IS_SILENT);
     return pair_state(pair_side_of(topic), there) == PAIR_REPLACING &&
            (reversed || pair_failed_over(topic));
@@ -116,7 +116,7 @@ bool pair_epochs_may_repeat(int32_t restored_epoch, int32_t last_epoch)
 
 static bool is_of(const struct image_topic *topic, const struct image_resource *mirror)
 {
-    return topic->mirror != NULL && slice_equal(topic->mirror->name, mirror->name);
+    return topic->mirror != nullptr && slice_equal(topic->mirror->name, mirror->name);
 }
 
 enum pair_role pair_role(const struct image *img, const struct image_resource *mirror)

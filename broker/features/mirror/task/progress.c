@@ -11,15 +11,15 @@ struct place {
 static void answer_take(struct progress *p, const struct image *img, const struct question *q)
 {
     const struct mirror_progress_response *out = q->out;
-    int64_t age_ms = out != NULL ? out->offsets_age_ms : -1;
+    int64_t age_ms = out != nullptr ? out->offsets_age_ms : -1;
     p->offsets_age_ms = age_ms < 0 || p->offsets_age_ms < 0 ? -1 : MAX(p->offsets_age_ms, age_ms);
-    if (out == NULL)
+    if (out == nullptr)
         return;
     FOR_EACH (it, out->partitions, out->partitions_count) {
         const struct image_topic *topic = image_find_topic_by_id(img, it->topic_id);
         const struct image_partition *part = image_find_partition(topic, it->index);
         struct place place = {it->topic_id, it->index};
-        if (part != NULL && part->leader == q->broker)
+        if (part != nullptr && part->leader == q->broker)
             map_put(&p->partitions, MAP_KEY(place), it);
     }
 }
@@ -69,10 +69,10 @@ static const struct list_offsets_request *question_make(struct mirror_task *task
                                         .topics = list_offsets_topic_array(&task->arena, count)};
     FOR_EACH (ends, all, count) {
         struct list_offsets_topic topic = {0};
-        FOR_EACH (p, ends->topic != NULL ? ends->topic->partitions : NULL, ends->count) {
+        FOR_EACH (p, ends->topic != nullptr ? ends->topic->partitions : nullptr, ends->count) {
             if (p->leader_id != broker)
                 continue;
-            if (topic.partitions == NULL)
+            if (topic.partitions == nullptr)
                 topic = (struct list_offsets_topic){
                     ends->topic->name, list_offsets_partition_array(&task->arena, ends->count), 0};
             topic.partitions[topic.partitions_count++] =
@@ -88,7 +88,7 @@ static void ends_take(const struct map *by_name, const struct list_offsets_respo
 {
     FOR_EACH (topic, out->topics, out->topics_count) {
         struct source_ends *ends = map_find(by_name, topic->name);
-        FOR_EACH (p, topic->partitions, ends != NULL ? topic->partitions_count : 0)
+        FOR_EACH (p, topic->partitions, ends != nullptr ? topic->partitions_count : 0)
             if (p->error_code == ERR_NONE && p->partition_index >= 0 &&
                 p->partition_index < ends->count)
                 ends->offsets[p->partition_index] = MAX(p->offset, -1);
@@ -107,7 +107,7 @@ static struct source_ends *offsets_read(struct mirror_task *task, const struct m
         map_put(&by_name, topics[i]->name, &all[i]);
     FOR_EACH (source, m->topics, m->topics_count) {
         struct source_ends *ends = map_find(&by_name, source->name);
-        if (ends == NULL || source->error_code != ERR_NONE ||
+        if (ends == nullptr || source->error_code != ERR_NONE ||
             (timestamp == ENDS_LATEST && !choice_is_source(topics[ends - all], source->topic_id)))
             continue;
         *ends = (struct source_ends){source, source->partitions_count,
@@ -123,7 +123,7 @@ static struct source_ends *offsets_read(struct mirror_task *task, const struct m
     }
     task_ask_all(task, API_LIST_OFFSETS, questions, asked);
     FOR_EACH (q, questions, asked)
-        if (q->out != NULL)
+        if (q->out != nullptr)
             ends_take(&by_name, q->out);
     map_deinit(&by_name);
     return all;

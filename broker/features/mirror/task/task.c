@@ -31,7 +31,7 @@ static void disconnect(void *arg)
     struct mirror_task *task = arg;
     thread_assert(&NET);
     source_free(task->source);
-    task->source = NULL;
+    task->source = nullptr;
     MAP_FOR_EACH (entry, &task->clients)
         client_free(entry->value);
     map_deinit(&task->clients);
@@ -52,7 +52,7 @@ static void forget(struct mirror_task *task)
     vec_clear(&task->images);
     vec_clear(&task->findings);
     arena_deinit(&task->arena);
-    task->mirror = NULL;
+    task->mirror = nullptr;
     task->dry = false;
 }
 
@@ -61,7 +61,7 @@ static void filters_free(struct mirror_task *task)
     regex_free(task->topics);
     regex_free(task->groups);
     regex_free(task->except);
-    task->topics = task->groups = task->except = NULL;
+    task->topics = task->groups = task->except = nullptr;
 }
 
 void task_end(struct mirror_task *task)
@@ -86,8 +86,8 @@ bool task_refresh(struct mirror_task *task)
     task->img = quorum_image(task->parts->quorum);
     vec_push(&task->images, task->img);
     const struct image_resource *mirror = image_find_mirror(task->img, task->name);
-    task->mirror = mirror != NULL ? mirror : task->mirror;
-    task->exists = mirror != NULL;
+    task->mirror = mirror != nullptr ? mirror : task->mirror;
+    task->exists = mirror != nullptr;
     return task->exists;
 }
 
@@ -144,7 +144,7 @@ bool task_is_paused(const struct mirror_task *task)
 
 bool task_owns(const struct mirror_task *task, const struct image_topic *topic)
 {
-    return topic != NULL && topic->mirror != NULL && task->name.size > 0 &&
+    return topic != nullptr && topic->mirror != nullptr && task->name.size > 0 &&
            slice_equal(topic->mirror->name, task->name);
 }
 
@@ -163,7 +163,7 @@ bool mirror_is_over(const struct image *img, struct slice name)
 {
     int seen = 0, over = MIRROR_BIT(MIRROR_PROMOTED);
     FOR_EACH (topic, img->topics, img->topics_count)
-        if ((*topic)->mirror != NULL && slice_equal((*topic)->mirror->name, name))
+        if ((*topic)->mirror != nullptr && slice_equal((*topic)->mirror->name, name))
             seen |= MIRROR_BIT((*topic)->mirror->state);
     if (image_resource_config(img, RESOURCE_MIRROR, name, SLICE(MIRROR_FAILED_OVER)).size > 0)
         seen |= over; /* also when all its topics are deleted */
@@ -215,7 +215,7 @@ bool task_problem(struct mirror_task *task, const char *fmt, ...)
 
 bool task_denied(struct mirror_task *task, int16_t error_code, const char *what, const char *right)
 {
-    if (strstr(error_name(error_code), "AUTHORIZATION") != NULL)
+    if (strstr(error_name(error_code), "AUTHORIZATION") != nullptr)
         return task_problem(task, "The source refuses %s: the mirror's user needs %s.", what,
                             right);
     return task_problem(task, "The source does not give %s now: %s.", what, error_name(error_code));
@@ -266,8 +266,8 @@ static void answer_keep(struct asked *a, int16_t version, const void *response, 
 {
     struct wire_writer w;
     wire_writer_init(&w, &a->bytes);
-    a->version = response != NULL ? version : -1;
-    if (response != NULL)
+    a->version = response != nullptr ? version : -1;
+    if (response != nullptr)
         a->api->response.encode(&w, version, response);
     else
         buffer_printf(&a->bytes, "%s", why);
@@ -279,14 +279,15 @@ static void source_said(void *arg, const struct source_answer *answer)
 {
     struct asked *a = arg;
     a->question->unserved = answer->err == -ENOTSUP;
-    snprintf(a->task->user, sizeof(a->task->user), "%s", answer->user != NULL ? answer->user : "");
+    snprintf(a->task->user, sizeof(a->task->user), "%s",
+             answer->user != nullptr ? answer->user : "");
     answer_keep(a, answer->version, answer->response, answer->why);
 }
 
 static void peer_said(void *arg, int err, const void *response)
 {
     struct asked *a = arg;
-    answer_keep(a, a->question->version, err == 0 ? response : NULL, "");
+    answer_keep(a, a->question->version, err == 0 ? response : nullptr, "");
 }
 
 static void peer_send(struct mirror_task *task, struct asked *a) ON(NET)
@@ -295,7 +296,7 @@ static void peer_send(struct mirror_task *task, struct asked *a) ON(NET)
     struct client *client = map_find(&task->clients, MAP_KEY(id));
     if (!peers_connect_as_node(task->parts->peers, task->thread, image_find_broker(task->img, id),
                                "millrace-mirror", &client)) {
-        peer_said(a, -ECANCELED, NULL);
+        peer_said(a, -ECANCELED, nullptr);
         return;
     }
     map_put(&task->clients, MAP_KEY(id), client);
@@ -314,7 +315,7 @@ static void source_ask(struct mirror_task *task, struct asked *a) ON(NET)
                                .timeout_ms = a->question->is_slow ? SLOW_MS : SOURCE_MS};
     if (a->singly)
         r.version_min = r.version_max = singly_version(r.api_key);
-    if (task->source == NULL)
+    if (task->source == nullptr)
         task->source = source_new(
             task->thread, &(struct source_options){
                               .config = task->parts->config,
@@ -332,7 +333,7 @@ static void send_all(void *arg)
     thread_assert(&NET);
     FOR_EACH (a, asking->all, asking->count) {
         if (a->task->canceled)
-            answer_keep(a, 0, NULL, "this node is stopping");
+            answer_keep(a, 0, nullptr, "this node is stopping");
         else if (asking->of_peers)
             peer_send(a->task, a);
         else
@@ -342,7 +343,7 @@ static void send_all(void *arg)
 
 static struct arena *arena_of(struct mirror_task *task, const struct question *q)
 {
-    return q->arena != NULL ? q->arena : &task->arena;
+    return q->arena != nullptr ? q->arena : &task->arena;
 }
 
 static const void *answer_decode(struct mirror_task *task, const struct asked *a)
@@ -351,7 +352,7 @@ static const void *answer_decode(struct mirror_task *task, const struct asked *a
     void *out = arena_need(arena, a->api->response.struct_size);
     struct wire_reader r;
     wire_reader_init(&r, arena_copy(arena, buffer_slice(&a->bytes)), arena);
-    return a->api->response.decode(&r, a->version, out) == 0 ? out : NULL;
+    return a->api->response.decode(&r, a->version, out) == 0 ? out : nullptr;
 }
 
 static bool ask(struct mirror_task *task, int16_t api_key, struct question *questions,
@@ -392,17 +393,17 @@ static bool ask(struct mirror_task *task, int16_t api_key, struct question *ques
     semaphore_wait(&task->answered, asking.count);
     for (size_t i = 0; i < asking.count; i++) {
         struct asked *a = &asking.all[i];
-        questions[i].out = a->version >= 0 ? answer_decode(task, a) : NULL;
+        questions[i].out = a->version >= 0 ? answer_decode(task, a) : nullptr;
         struct slice why = a->version < 0 ? buffer_slice(&a->bytes) : SLICE("bad answer");
         if (questions[i].unserved && !asking.singly && singly_version(api_key) >= 0)
             ask_singly(task, api_key, &questions[i], asking);
-        else if (questions[i].out == NULL && asking.optional != NULL)
+        else if (questions[i].out == nullptr && asking.optional != nullptr)
             task_note(task, "The source does not name %s: " SLICE_FMT ".", asking.optional,
                       SLICE_ARG(why));
-        else if (questions[i].out == NULL && !asking.of_peers && !asking.quietly)
+        else if (questions[i].out == nullptr && !asking.of_peers && !asking.quietly)
             task_problem(task, "Node %d cannot use the source: " SLICE_FMT ".",
                          task->parts->self->id, SLICE_ARG(why));
-        all = all && questions[i].out != NULL;
+        all = all && questions[i].out != nullptr;
         buffer_deinit(&a->bytes);
     }
     return all;
@@ -500,7 +501,7 @@ bool task_wait(struct mirror_task *task)
 
 bool task_step_is_due(struct mirror_task *task, struct groups_step *step)
 {
-    if (step->img == NULL) {
+    if (step->img == nullptr) {
         if (!task_wait(task)) /* earlier commands are not repeated */
             return false;
         step->said = task->findings.count;

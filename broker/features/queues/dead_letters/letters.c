@@ -271,7 +271,7 @@ static void build(void *arg)
     const struct state_routes *routes = &l->office->routes;
     struct replica *r =
         replicas_find(routes->parts->replicas, l->source.topic_id, l->source.partition);
-    l->build_err = r != NULL ? letters_batch_build(&l->batch, r) : ERR_NOT_LEADER_OR_FOLLOWER;
+    l->build_err = r != nullptr ? letters_batch_build(&l->batch, r) : ERR_NOT_LEADER_OR_FOLLOWER;
     replica_unref(r);
     net_call(routes->thread, built, l);
 }
@@ -343,7 +343,7 @@ static void letters_run(struct letters *l, const struct image *img) ON(NET)
     const struct image_topic *source = image_find_topic_by_id(img, l->source.topic_id);
     struct letters_target t;
     struct buffer command = {0};
-    if (source == NULL || source->partitions[l->source.partition].leader != parts->self->id)
+    if (source == nullptr || source->partitions[l->source.partition].leader != parts->self->id)
         return;
     if (l->topic.size == 0)
         buffer_append_slice(&l->topic, source->name);
@@ -427,9 +427,9 @@ static void office_run(void *arg)
     image_unref(img);
     if (list_is_empty(&o->waiting))
         return;
-    if (o->timer == NULL)
+    if (o->timer == nullptr)
         o->timer = evtimer_new(o->routes.thread->base, on_tick, o);
-    CHECK(o->timer != NULL);
+    CHECK(o->timer != nullptr);
     event_add(o->timer, &(struct timeval){.tv_usec = TICK_MS * 1000});
 }
 
@@ -461,9 +461,9 @@ struct letters_office *letters_office_new(const struct state_routes *like)
 void letters_office_stop(struct letters_office *o)
 {
     o->stopped = true;
-    if (o->timer != NULL)
+    if (o->timer != nullptr)
         event_free(o->timer);
-    state_routes_prune(&o->routes, NULL);
+    state_routes_prune(&o->routes, nullptr);
 }
 
 void letters_office_free(struct letters_office *o)

@@ -60,7 +60,7 @@ static enum error_code reader_load(struct reader *r, int64_t offset)
 static enum error_code reader_find(struct reader *r, int64_t offset, const struct record **found)
 {
     enum error_code err = offset >= r->end_offset ? reader_load(r, offset) : ERR_NONE;
-    *found = NULL;
+    *found = nullptr;
     while (err == ERR_NONE &&
            (!r->has_record || r->header.base_offset + r->record.offset_delta < offset)) {
         int more = record_next(&r->rest, &r->record);
@@ -78,7 +78,7 @@ static bool range_add(struct letters_batch *b, struct batch_builder *builder, st
                       struct share_range *range, enum error_code *err)
 {
     for (int64_t offset = range->first_offset; offset < range->end_offset; offset++) {
-        const struct record *record = NULL;
+        const struct record *record = nullptr;
         if (b->terms.copy)
             *err = reader_find(r, offset, &record);
         if (*err != ERR_NONE || builder->body.size >= BATCH_BYTES ||
@@ -128,7 +128,7 @@ enum error_code letters_seek(struct replica *source, int64_t *offsets, int32_t c
     for (int32_t i = 0; i < count && err == ERR_NONE; i++) {
         const struct record *record;
         err = reader_find(&reader, offsets[i], &record);
-        if (err == ERR_NONE && record == NULL)
+        if (err == ERR_NONE && record == nullptr)
             err = ERR_OFFSET_OUT_OF_RANGE;
     }
     reader_deinit(&reader);

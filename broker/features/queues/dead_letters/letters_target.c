@@ -62,11 +62,11 @@ static void existing(const struct config *c, const struct image *img, const stru
     out->topic_id = t->id;
     out->partition = source_partition % t->partitions_count;
     out->leader = image_find_broker(img, t->partitions[out->partition].leader);
-    if (topic_config_number(img, t, ENABLE, NULL) == 0) {
+    if (topic_config_number(img, t, ENABLE, nullptr) == 0) {
         WAIT(out, "takes no dead letters. Set %s=true on it", ENABLE);
     } else if (topic_allows(topic_kind_of(t), TOPIC_TAKE_DEAD_LETTERS, &rule) != ERR_NONE) {
         WAIT(out, SLICE_FMT, SLICE_ARG(rule));
-    } else if (out->leader == NULL) {
+    } else if (out->leader == nullptr) {
         WAIT(out, "has no leader for its partition %d", out->partition);
     } else {
         topic_partition_config(c, img, t, &config);
@@ -97,12 +97,12 @@ void letters_target_find(const struct config *c, const struct image *img,
     struct slice prefix = s.letters_prefix;
     *out = (struct letters_target){
         .way = LETTERS_WAIT, .topic = s.letters_topic, .copy = s.letters_copy};
-    const struct image_topic *t = out->topic.size > 0 ? image_find_topic(img, out->topic) : NULL;
+    const struct image_topic *t = out->topic.size > 0 ? image_find_topic(img, out->topic) : nullptr;
     if (out->topic.size == 0)
         out->way = LETTERS_NONE;
     else if (!slice_equal(slice_of(out->topic.data, MIN(out->topic.size, prefix.size)), prefix))
         WAIT(out, "does not begin with \"" SLICE_FMT "\" (" PREFIX ")", SLICE_ARG(prefix));
-    else if (t == NULL)
+    else if (t == nullptr)
         missing(c, img, s.letters_create, out);
     else if (!out->copy || owner_may_read(c, img, source, out))
         existing(c, img, t, source->partition, out);

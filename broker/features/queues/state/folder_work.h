@@ -10,7 +10,7 @@ static inline struct work_queue *folder_work(const struct services *s, struct uu
                                              int32_t partition)
 {
     struct replica *r = replicas_find(s->replicas, topic_id, partition);
-    int dir = r != NULL ? replica_dir(r) : -1;
+    int dir = r != nullptr ? replica_dir(r) : -1;
     replica_unref(r);
     return work_queue_for(s->net->offload, dir);
 }

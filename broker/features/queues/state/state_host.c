@@ -56,9 +56,9 @@ struct served {
 
 static void hosted_free(struct hosted *h)
 {
-    if (h != NULL && h->loading) {
+    if (h != nullptr && h->loading) {
         h->dropped = true;
-    } else if (h != NULL) {
+    } else if (h != nullptr) {
         state_partition_deinit(&h->state_partition);
         free(h);
     }
@@ -68,9 +68,9 @@ static bool has_row(void *arg, const struct state_key *key, int64_t epoch)
 {
     const struct image_share *row =
         image_find_share(arg, key->group, key->topic_id, key->partition);
-    if (row == NULL)
+    if (row == nullptr)
         row = image_find_deleted_share(arg, key->group, key->topic_id, key->partition);
-    return row != NULL && row->epoch == epoch;
+    return row != nullptr && row->epoch == epoch;
 }
 
 static void loaded(void *arg)
@@ -128,7 +128,7 @@ static void load(void *arg)
 {
     struct hosted *h = arg;
     struct replica *r = replicas_find(h->host->parts->replicas, h->topic_id, h->index);
-    h->load_err = r != NULL ? replay(h, r) : ERR_NOT_LEADER_OR_FOLLOWER;
+    h->load_err = r != nullptr ? replay(h, r) : ERR_NOT_LEADER_OR_FOLLOWER;
     replica_unref(r);
     net_call(h->host->thread, loaded, h);
 }
@@ -136,7 +136,7 @@ static void load(void *arg)
 static bool has_role(struct state_host *host, struct uuid topic_id, int32_t index, int32_t epoch)
 {
     struct replica *r = replicas_find(host->parts->replicas, topic_id, index);
-    struct replica_view view = r != NULL ? replica_view(r) : (struct replica_view){0};
+    struct replica_view view = r != nullptr ? replica_view(r) : (struct replica_view){0};
     replica_unref(r);
     return view.online && view.role == PARTITION_LEADER && view.leader_epoch == epoch;
 }
@@ -148,17 +148,17 @@ static struct hosted *hosted_find(struct state_host *host, const struct image_to
 {
     const struct image_partition *p = &t->partitions[index];
     while (host->states.count <= (size_t)index)
-        vec_push(&host->states, NULL);
+        vec_push(&host->states, nullptr);
     struct hosted *h = host->states.items[index];
     bool leads = p->leader == host->parts->self->id;
-    bool outdated = h != NULL && !h->loading && h->err != ERR_NONE &&
+    bool outdated = h != nullptr && !h->loading && h->err != ERR_NONE &&
                     clock_monotonic_ms() - h->began_ms >= LOAD_AGAIN_MS;
-    if (h != NULL && leads && h->leader_epoch == p->leader_epoch && !outdated)
+    if (h != nullptr && leads && h->leader_epoch == p->leader_epoch && !outdated)
         return h;
     hosted_free(h);
-    host->states.items[index] = NULL;
+    host->states.items[index] = nullptr;
     if (!leads || !has_role(host, t->id, index, p->leader_epoch))
-        return NULL;
+        return nullptr;
     host->states.items[index] = h = mem_alloc(sizeof(*h));
     *h = (struct hosted){.host = host,
                          .topic_id = t->id,
@@ -175,12 +175,12 @@ void state_host_applied(struct state_host *host, struct image *img)
 {
     const struct image_topic *t = state_topic_find(img);
     bool same_rows =
-        host->swept != NULL &&
+        host->swept != nullptr &&
         host->swept->lists[TABLE_share_partitions] == img->lists[TABLE_share_partitions] &&
         host->swept->lists[TABLE_deleted_shares] == img->lists[TABLE_deleted_shares];
-    for (int32_t i = 0; t != NULL && i < t->partitions_count; i++) {
+    for (int32_t i = 0; t != nullptr && i < t->partitions_count; i++) {
         struct hosted *h = hosted_find(host, t, i);
-        if (h != NULL && !h->loading && !same_rows)
+        if (h != nullptr && !h->loading && !same_rows)
             state_partition_sweep(&h->state_partition, has_row, img);
     }
     image_unref(host->swept);
@@ -252,8 +252,8 @@ static enum error_code change_check(const struct image *img, const struct store_
     const struct image_share *row = image_find_share(img, key.group, key.topic_id, key.partition);
     const struct image_topic *t = image_find_topic_by_id(img, key.topic_id);
     const struct image_partition *p = image_find_partition(t, key.partition);
-    return row != NULL && row->epoch == value->state_epoch &&
-                   row->state_partition == in->partition && p != NULL && p->leader == in->node_id
+    return row != nullptr && row->epoch == value->state_epoch &&
+                   row->state_partition == in->partition && p != nullptr && p->leader == in->node_id
                ? ERR_NONE
                : ERR_UNKNOWN_LEADER_EPOCH;
 }
@@ -335,16 +335,16 @@ static enum error_code changes_append(struct served *s, const struct image *img,
 static enum error_code store(struct served *s, const struct image *img, struct replica *r)
 {
     const struct image_topic *t = image_find_topic_by_id(img, r->topic_id);
-    if (t == NULL || image_find_partition(t, r->index) == NULL)
+    if (t == nullptr || image_find_partition(t, r->index) == nullptr)
         return ERR_UNKNOWN_TOPIC_OR_PARTITION;
     if (s->call.in->letters.size > 0) {
-        enum error_code err = topic_allows(topic_kind_of(t), TOPIC_TAKE_DEAD_LETTERS, NULL);
+        enum error_code err = topic_allows(topic_kind_of(t), TOPIC_TAKE_DEAD_LETTERS, nullptr);
         return err != ERR_NONE ? err : letters_append(s, r);
     }
     if (!topic_holds_queues(t))
         return ERR_INVALID_TOPIC_EXCEPTION;
     struct hosted *h = hosted_find(s->host, t, r->index);
-    if (h == NULL)
+    if (h == nullptr)
         return ERR_NOT_LEADER_OR_FOLLOWER;
     if (h->loading || h->err != ERR_NONE)
         return h->loading ? ERR_COORDINATOR_LOAD_IN_PROGRESS : h->err;
@@ -360,7 +360,7 @@ static void log_cut(const struct served *s)
     struct replica *r = replicas_find(rs, s->call.in->topic_id, s->call.in->partition);
     int64_t start;
     enum error_code err =
-        r != NULL ? replica_delete_records(rs, r, s->cut_offset, &start) : ERR_NONE;
+        r != nullptr ? replica_delete_records(rs, r, s->cut_offset, &start) : ERR_NONE;
     if (err != ERR_NONE) /* the next cut makes up for it */
         LOG_DEBUG("could not delete outdated state of share groups", "error=%s", error_name(err));
     replica_unref(r);
@@ -393,10 +393,10 @@ static void begin(struct inbox_message *message)
     struct served *s = CONTAINER_OF(message, struct served, message);
     const struct services *parts = s->host->parts;
     const struct store_shares_request *in = s->call.in;
-    struct image *img = s->host->stopped ? NULL : quorum_image(parts->quorum);
+    struct image *img = s->host->stopped ? nullptr : quorum_image(parts->quorum);
     struct replica *r =
-        img != NULL ? replicas_find(parts->replicas, in->topic_id, in->partition) : NULL;
-    enum error_code err = r != NULL ? store(s, img, r) : ERR_NOT_LEADER_OR_FOLLOWER;
+        img != nullptr ? replicas_find(parts->replicas, in->topic_id, in->partition) : nullptr;
+    enum error_code err = r != nullptr ? store(s, img, r) : ERR_NOT_LEADER_OR_FOLLOWER;
     s->message.run = finish;
     if (err == ERR_NONE && waiter_park(r, &s->waiter, &err))
         list_push_back(&s->host->parked, &s->link);

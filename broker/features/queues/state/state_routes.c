@@ -47,7 +47,7 @@ void state_routes_send(struct state_routes *rs, const struct image_broker *leade
         return;
     }
     struct client *client = peers_client(rs->peers, rs->thread, leader);
-    if (client == NULL) {
+    if (client == nullptr) {
         net_call(rs->thread, sent_done, s);
         return;
     }
@@ -72,7 +72,8 @@ static bool is_needed(void *arg, int32_t node_id)
 
 void state_routes_prune(struct state_routes *rs, const struct image *img)
 {
-    peers_prune(rs->peers, rs->thread, img != NULL ? is_needed : NULL, &(struct pruning){rs, img});
+    peers_prune(rs->peers, rs->thread, img != nullptr ? is_needed : nullptr,
+                &(struct pruning){rs, img});
 }
 
 void state_routes_init(struct state_routes *rs, const struct services *parts,

@@ -9,14 +9,14 @@
 const struct image_topic *state_topic_find(const struct image *img)
 {
     const struct image_topic *t = image_find_topic(img, QUEUES_TOPIC);
-    return topic_holds_queues(t) ? t : NULL;
+    return topic_holds_queues(t) ? t : nullptr;
 }
 
 /* Returns the first state partition whose preferred leader is this broker, or -1. `states` may be
  * NULL. */
 static int32_t state_partition_of(const struct image_topic *states, int32_t node_id)
 {
-    for (int32_t i = 0; states != NULL && i < states->partitions_count; i++)
+    for (int32_t i = 0; states != nullptr && i < states->partitions_count; i++)
         if (states->partitions[i].replicas[0] == node_id)
             return i;
     return -1;
@@ -25,7 +25,7 @@ static int32_t state_partition_of(const struct image_topic *states, int32_t node
 /* Returns the broker that the next but `skip` new state partition is for, or -1. */
 static int32_t homeless(const struct image *img, const struct image_topic *states, int32_t skip)
 {
-    if ((states != NULL ? states->partitions_count : 0) + skip >= img->brokers_count)
+    if ((states != nullptr ? states->partitions_count : 0) + skip >= img->brokers_count)
         return -1;
     FOR_EACH (b, img->brokers, img->brokers_count)
         if (own_topic_may_use(img, *b) && state_partition_of(states, (*b)->node_id) < 0 &&
@@ -38,7 +38,7 @@ int32_t state_partition_choose(const struct image *img, const struct image_topic
                                int32_t partition)
 {
     const struct image_topic *states = state_topic_find(img);
-    int32_t count = states != NULL ? states->partitions_count : 0;
+    int32_t count = states != nullptr ? states->partitions_count : 0;
     int32_t leader = topic->partitions[partition].replicas[0];
     int32_t state_partition = state_partition_of(states, leader);
     for (int32_t i = 0, next; state_partition < 0 && (next = homeless(img, states, i)) >= 0; i++)
@@ -52,10 +52,10 @@ static bool assign(const struct image *img, const struct image_topic *states, in
                    struct command_assignment *out)
 {
     int32_t first = homeless(img, states, i);
-    out->partition_index = (states != NULL ? states->partitions_count : 0) + i;
+    out->partition_index = (states != nullptr ? states->partitions_count : 0) + i;
     out->broker_ids[0] = first;
     int count = own_topic_fill(img, out->partition_index, out->broker_ids, first >= 0);
-    out->broker_ids_count = states != NULL ? metadata_new_partition_factor(img, states) : count;
+    out->broker_ids_count = states != nullptr ? metadata_new_partition_factor(img, states) : count;
     return count > 0 && count >= out->broker_ids_count;
 }
 
@@ -63,7 +63,7 @@ bool state_topic_extend(const struct image *img, int32_t state_partition, struct
                         struct buffer *command)
 {
     const struct image_topic *states = state_topic_find(img);
-    int32_t count = states != NULL ? states->partitions_count : 0,
+    int32_t count = states != nullptr ? states->partitions_count : 0,
             more = state_partition + 1 - count;
     while (homeless(img, states, more) >= 0)
         more++;
@@ -75,7 +75,7 @@ bool state_topic_extend(const struct image *img, int32_t state_partition, struct
         assigned = assign(img, states, i, &all[i]) && assigned;
     }
     memcpy(&id, QUEUES_TOPIC_ID, strlen(QUEUES_TOPIC_ID));
-    if (states != NULL)
+    if (states != nullptr)
         command_encode_create_partitions(
             command,
             &(struct create_partitions){QUEUES_TOPIC, count + more, all, assigned ? more : -1});
@@ -88,5 +88,5 @@ bool state_topic_extend(const struct image *img, int32_t state_partition, struct
                                                                     .assignments_count = more});
     free(all);
     free(ids);
-    return states != NULL || assigned;
+    return states != nullptr || assigned;
 }

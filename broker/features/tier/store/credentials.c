@@ -65,7 +65,7 @@ static bool keys_check(struct credentials *k, const struct aws_keys *keys)
 static int64_t time_of(const char *text)
 {
     struct tm tm = {0};
-    return strptime(text, "%Y-%m-%dT%H:%M:%S", &tm) != NULL ? (int64_t)timegm(&tm) * 1000 : 0;
+    return strptime(text, "%Y-%m-%dT%H:%M:%S", &tm) != nullptr ? (int64_t)timegm(&tm) * 1000 : 0;
 }
 
 /* Replaces `body` by the answer's, with a NUL behind it. */
@@ -76,7 +76,7 @@ static bool ask(struct credentials *k, struct web_request request, struct buffer
     struct web_answer a = web_ask(k->web, &request);
     xml_text(buffer_slice(&a.body), "Code", code, sizeof(code));
     atomic_store(&k->is_busy,
-                 a.status >= 500 || a.status == 429 || strstr(code, "Throttl") != NULL);
+                 a.status >= 500 || a.status == 429 || strstr(code, "Throttl") != nullptr);
     if (a.status == 0)
         snprintf(k->failure, sizeof(k->failure), "%.159s", a.failure);
     else if (a.status != 200)
@@ -90,11 +90,11 @@ static bool ask(struct credentials *k, struct web_request request, struct buffer
 static bool token_read(struct credentials *k, const char *path, struct buffer *out)
 {
     const char *error = text_file_read(path, out);
-    if (error != NULL)
+    if (error != nullptr)
         snprintf(k->failure, sizeof(k->failure), "%.100s: %s", path, error);
     while (out->size > 0 && isspace(out->data[out->size - 1]))
         out->data[--out->size] = '\0';
-    return error == NULL;
+    return error == nullptr;
 }
 
 static bool from_web_identity(struct credentials *k, struct aws_keys *out)
@@ -106,7 +106,7 @@ static bool from_web_identity(struct credentials *k, struct aws_keys *out)
     buffer_printf(&form, "Action=AssumeRoleWithWebIdentity&Version=2011-06-15&RoleArn=");
     sigv4_encode(&form, slice_from_text(profile_variable("AWS_ROLE_ARN")));
     buffer_printf(&form, "&RoleSessionName=");
-    sigv4_encode(&form, slice_from_text(session != NULL ? session : "millrace"));
+    sigv4_encode(&form, slice_from_text(session != nullptr ? session : "millrace"));
     buffer_printf(&form, "&WebIdentityToken=");
     sigv4_encode(&form, buffer_slice(&token));
     struct web_request request = {.method = "POST", .url = k->url, .form = buffer_slice(&form)};
@@ -134,8 +134,9 @@ static bool from_profile(struct credentials *k, struct aws_keys *out)
 
 static struct slice field(const struct json *map, const char *key)
 {
-    const struct json *value = map != NULL && map->kind == JSON_MAP ? json_get(map, key) : NULL;
-    return value != NULL && value->kind == JSON_STRING ? value->text : SLICE_NULL;
+    const struct json *value =
+        map != nullptr && map->kind == JSON_MAP ? json_get(map, key) : nullptr;
+    return value != nullptr && value->kind == JSON_STRING ? value->text : SLICE_NULL;
 }
 
 /* The services of containers and instances answer alike. */
@@ -171,10 +172,11 @@ static bool from_container(struct credentials *k, struct aws_keys *out)
     const char *path = profile_variable("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE");
     const char *text = profile_variable("AWS_CONTAINER_AUTHORIZATION_TOKEN");
     struct web_request request = {.method = "GET", .url = k->url};
-    bool good = path == NULL || token_read(k, path, &token);
-    if (path != NULL || text != NULL)
-        request.headers[0] = header_of(&header, "authorization",
-                                       path != NULL ? buffer_slice(&token) : slice_from_text(text));
+    bool good = path == nullptr || token_read(k, path, &token);
+    if (path != nullptr || text != nullptr)
+        request.headers[0] =
+            header_of(&header, "authorization",
+                      path != nullptr ? buffer_slice(&token) : slice_from_text(text));
     good = good && ask_for_keys(k, request, out);
     buffer_deinit(&token);
     buffer_deinit(&header);
@@ -211,7 +213,7 @@ static const char *choose_fixed(struct credentials *k, const char *source,
     COPY(k->keys.id, slice_from_text(keys[0]));
     COPY(k->keys.secret, slice_from_text(keys[1]));
     COPY(k->keys.token, slice_from_text(keys[2]));
-    return keys_check(k, &k->keys) ? NULL : k->failure;
+    return keys_check(k, &k->keys) ? nullptr : k->failure;
 }
 
 static bool profile_has(const char *key)
@@ -225,7 +227,7 @@ static const char *choose_profile(struct credentials *k)
     k->source = "the AWS profile";
     k->fetch = from_profile;
     return profile_has("aws_access_key_id") && !profile_has("role_arn")
-               ? NULL
+               ? nullptr
                : "it must have aws_access_key_id; role_arn, sso_* and credential_process are not "
                  "supported";
 }
@@ -235,11 +237,11 @@ static const char *choose_role(struct credentials *k, const struct config *c)
     const char *relative = profile_variable("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI");
     const char *full = profile_variable("AWS_CONTAINER_CREDENTIALS_FULL_URI");
     const char *off = profile_variable("AWS_EC2_METADATA_DISABLED");
-    if (relative != NULL || full != NULL) {
+    if (relative != nullptr || full != nullptr) {
         k->source = "the container's role";
         k->fetch = from_container;
         return address_of_container(relative, full, k->url)
-                   ? NULL
+                   ? nullptr
                    : "AWS_CONTAINER_CREDENTIALS_FULL_URI must use https, or name this machine";
     }
     k->source = "any source";
@@ -250,13 +252,14 @@ static const char *choose_role(struct credentials *k, const struct config *c)
     k->fetch = from_instance;
     address_of_instance(profile_variable("AWS_EC2_METADATA_SERVICE_ENDPOINT"),
                         profile_variable("AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE"), k->url);
-    return off != NULL && strcasecmp(off, "true") == 0 ? "AWS_EC2_METADATA_DISABLED is true" : NULL;
+    return off != nullptr && strcasecmp(off, "true") == 0 ? "AWS_EC2_METADATA_DISABLED is true"
+                                                          : nullptr;
 }
 
 static const char *setting(const struct config *c, enum config_key key)
 {
     const char *text = config_text(c, key);
-    return text != NULL && *text != '\0' ? text : NULL;
+    return text != nullptr && *text != '\0' ? text : nullptr;
 }
 
 static const char *choose(struct credentials *k, const struct config *c, const char *region)
@@ -265,19 +268,19 @@ static const char *choose(struct credentials *k, const struct config *c, const c
     const char *const given[3] = {profile_variable("AWS_ACCESS_KEY_ID"),
                                   profile_variable("AWS_SECRET_ACCESS_KEY"),
                                   profile_variable("AWS_SESSION_TOKEN")};
-    if (own[0] != NULL || own[1] != NULL)
+    if (own[0] != nullptr || own[1] != nullptr)
         return choose_fixed(k, "the node's settings", own);
-    if (given[0] != NULL || given[1] != NULL)
+    if (given[0] != nullptr || given[1] != nullptr)
         return choose_fixed(k, "the environment", given);
-    if (profile_variable("AWS_WEB_IDENTITY_TOKEN_FILE") != NULL) {
+    if (profile_variable("AWS_WEB_IDENTITY_TOKEN_FILE") != nullptr) {
         k->source = "the web identity";
         k->fetch = from_web_identity;
         char named[ADDRESS_SIZE];
         address_of_sts(profile_endpoint("sts", "AWS_ENDPOINT_URL_STS", named, sizeof(named)),
                        region, k->url);
-        return profile_variable("AWS_ROLE_ARN") != NULL ? NULL : "AWS_ROLE_ARN is not set";
+        return profile_variable("AWS_ROLE_ARN") != nullptr ? nullptr : "AWS_ROLE_ARN is not set";
     }
-    if (profile_variable("AWS_PROFILE") != NULL || profile_has("aws_access_key_id"))
+    if (profile_variable("AWS_PROFILE") != nullptr || profile_has("aws_access_key_id"))
         return choose_profile(k);
     return choose_role(k, c);
 }
@@ -291,16 +294,16 @@ struct credentials *credentials_new(const struct config *c, const char *region, 
     mutex_init(&k->asking);
     mutex_init(&k->lock);
     const char *wrong = choose(k, c, region);
-    if (wrong == NULL)
+    if (wrong == nullptr)
         return k;
     snprintf(reason, STORE_REASON_SIZE, "no keys from %s: %s", k->source, wrong);
     credentials_free(k);
-    return NULL;
+    return nullptr;
 }
 
 void credentials_free(struct credentials *k)
 {
-    if (k == NULL)
+    if (k == nullptr)
         return;
     mutex_deinit(&k->asking);
     mutex_deinit(&k->lock);
@@ -345,7 +348,7 @@ static bool current(struct credentials *k, int64_t wall_ms, struct aws_keys *out
     mutex_lock(&k->lock);
     *out = k->keys;
     bool good = out->id[0] != '\0' && (out->expires_ms == 0 || out->expires_ms > wall_ms);
-    *due = k->fetch != NULL && (!good || clock_monotonic_ms() >= k->renew_ms);
+    *due = k->fetch != nullptr && (!good || clock_monotonic_ms() >= k->renew_ms);
     if (*due && good)
         k->renew_ms = clock_monotonic_ms() + TIMEOUT_MS; /* other threads go on with these keys */
     mutex_unlock(&k->lock);
@@ -371,7 +374,7 @@ bool credentials_get(struct credentials *k, int64_t wall_ms, struct aws_keys *ou
 
 bool credentials_refused(struct credentials *k, int64_t wall_ms, const struct aws_keys *keys)
 {
-    if (k->fetch == NULL)
+    if (k->fetch == nullptr)
         return false;
     mutex_lock(&k->asking);
     renew(k, wall_ms);

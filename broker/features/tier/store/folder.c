@@ -48,11 +48,11 @@ static bool has_path(const char *root, const char *name, const char *below)
 bool folder_store_exists(const char *root)
 {
     bool exists = has_path(root, INCOMING, "");
-    DIR *dir = exists ? NULL : opendir(root);
-    for (struct dirent *e; dir != NULL && !exists && (e = readdir(dir)) != NULL;)
+    DIR *dir = exists ? nullptr : opendir(root);
+    for (struct dirent *e; dir != nullptr && !exists && (e = readdir(dir)) != nullptr;)
         exists = e->d_name[0] != '.' && (has_path(root, e->d_name, "/stores") ||
                                          has_path(root, e->d_name, "/backups/stores"));
-    if (dir != NULL)
+    if (dir != nullptr)
         closedir(dir);
     return exists;
 }
@@ -87,14 +87,14 @@ static int make_parents(const char *file, size_t known)
 {
     char path[FS_PATH_MAX], above[FS_PATH_MAX];
     int err = 0;
-    for (const char *end = file + known; err == 0 && (end = strchr(end + 1, '/')) != NULL;) {
+    for (const char *end = file + known; err == 0 && (end = strchr(end + 1, '/')) != nullptr;) {
         snprintf(path, sizeof(path), "%.*s", (int)(end - file), file);
         fs_folder_of(path, above);
         if (access(path, F_OK) == 0 && known == 0)
             continue;
-        err = fs_real.make_dir(NULL, path);
+        err = fs_real.make_dir(nullptr, path);
         if (err == 0)
-            err = SYNC(OBJECT_FOLDER, fs_real.sync_dir(NULL, above));
+            err = SYNC(OBJECT_FOLDER, fs_real.sync_dir(nullptr, above));
     }
     return err;
 }
@@ -109,10 +109,10 @@ static void tidy(struct folder *f, const char *key, time_t now)
     path_of(f, INCOMING, path);
     modes_close(path, 0);
     DIR *dir = opendir(path);
-    for (struct dirent *e; dir != NULL && (e = readdir(dir)) != NULL;)
+    for (struct dirent *e; dir != nullptr && (e = readdir(dir)) != nullptr;)
         if (fstatat(dirfd(dir), e->d_name, &st, 0) == 0 && st.st_mtime < now - LEFTOVER_S)
             unlinkat(dirfd(dir), e->d_name, 0);
-    if (dir != NULL)
+    if (dir != nullptr)
         closedir(dir);
 }
 
@@ -121,12 +121,12 @@ static int write_parts(struct folder *f, const struct store_call *call, const ch
     struct fs_file file;
     struct stat st;
     int64_t size = 0;
-    int err = fs_real.open(NULL, path, FS_CREATE_NEW, &file);
+    int err = fs_real.open(nullptr, path, FS_CREATE_NEW, &file);
     if (err != 0)
         return err;
     for (int i = 0; err == 0 && i < call->parts_count; size += call->parts[i++].size) {
         const struct store_part *part = &call->parts[i];
-        if (part->bytes != NULL)
+        if (part->bytes != nullptr)
             err = fs_write_at(&fs_real, file, part->bytes, (size_t)part->size, size);
         else if (lseek(file.fd, size, SEEK_SET) < 0)
             err = -errno;
@@ -134,8 +134,8 @@ static int write_parts(struct folder *f, const struct store_call *call, const ch
             err = copy(f, file.fd, part->fd, part->position, part->size);
     }
     if (err == 0)
-        err = SYNC(OBJECT, fs_real.sync(NULL, file));
-    fs_real.uncache(NULL, file, 0, 0);
+        err = SYNC(OBJECT, fs_real.sync(nullptr, file));
+    fs_real.uncache(nullptr, file, 0, 0);
     if (err == 0 && !atomic_load(&f->tidied)) {
         /* A killed process may have left folders and objects whose names are not synced. */
         err = SYNC(EARLIER_OBJECTS, syncfs(file.fd)) != 0 ? -errno : 0;
@@ -143,7 +143,7 @@ static int write_parts(struct folder *f, const struct store_call *call, const ch
             tidy(f, call->key, st.st_mtime);
         atomic_store(&f->tidied, err == 0);
     }
-    fs_real.close(NULL, file);
+    fs_real.close(nullptr, file);
     return err;
 }
 
@@ -154,20 +154,20 @@ static int put(struct folder *f, struct store_call *call)
     snprintf(temporary, sizeof(temporary), "%s/" INCOMING "/%s", f->root, id);
     path_of(f, call->key, path);
     fs_folder_of(path, above);
-    int err = strstr(call->key, "/stores/") != NULL ? make_parents(temporary, 0) : 0;
+    int err = strstr(call->key, "/stores/") != nullptr ? make_parents(temporary, 0) : 0;
     if (err == 0 && (err = write_parts(f, call, temporary)) == -ENOENT && is_there(f))
         err = make_parents(temporary, strlen(f->root)) ?: write_parts(f, call, temporary);
     bool written = err == 0;
     /* A deletion may remove an empty folder at any time. */
     for (int i = 0; written && i < RENAMES_MAX; i++) {
-        err = fs_real.rename(NULL, temporary, path);
+        err = fs_real.rename(nullptr, temporary, path);
         if (err != -ENOENT || ((err = make_parents(path, strlen(f->root))) != 0 && err != -ENOENT))
             break;
         err = -ENOENT;
     }
     if (err != 0)
         unlink(temporary);
-    return err != 0 ? err : SYNC(OBJECT_NAME, fs_real.sync_dir(NULL, above));
+    return err != 0 ? err : SYNC(OBJECT_NAME, fs_real.sync_dir(nullptr, above));
 }
 
 /* --- Get --- */
@@ -176,11 +176,11 @@ static int get_into_file(const struct folder *f, const struct store_call *call, 
                          int64_t size)
 {
     struct fs_file to;
-    int err = fs_real.open(NULL, call->path, FS_CREATE, &to);
+    int err = fs_real.open(nullptr, call->path, FS_CREATE, &to);
     if (err != 0)
         return err == -ENOENT ? -EIO : err;
     err = copy(f, to.fd, from, call->position, size);
-    fs_real.close(NULL, to);
+    fs_real.close(nullptr, to);
     return err;
 }
 
@@ -189,21 +189,21 @@ static int get(struct folder *f, struct store_call *call)
     char path[FS_PATH_MAX];
     struct fs_file file;
     path_of(f, call->key, path);
-    int err = fs_real.open(NULL, path, FS_READ, &file);
+    int err = fs_real.open(nullptr, path, FS_READ, &file);
     if (err != 0)
         return err;
-    int64_t has = fs_real.size(NULL, file), size = call->size >= 0 ? call->size : has;
+    int64_t has = fs_real.size(nullptr, file), size = call->size >= 0 ? call->size : has;
     if (has < 0 || has < call->position + size) {
         err = has < 0 ? (int)has : -ERANGE;
-    } else if (call->path != NULL) {
+    } else if (call->path != nullptr) {
         err = get_into_file(f, call, file.fd, size);
     } else {
         uint8_t *to = buffer_reserve(&call->bytes, (size_t)size + 1);
-        int64_t got = fs_real.read(NULL, file, to, (size_t)size, call->position);
+        int64_t got = fs_real.read(nullptr, file, to, (size_t)size, call->position);
         call->bytes.size += (size_t)MAX(got, (int64_t)0);
         err = got < 0 ? (int)got : got < size ? -ERANGE : 0;
     }
-    fs_real.close(NULL, file);
+    fs_real.close(nullptr, file);
     return err;
 }
 
@@ -231,10 +231,10 @@ static int collect(const struct folder *f, const char *prefix, struct store_call
     char path[FS_PATH_MAX];
     path_of(f, prefix, path);
     DIR *dir = opendir(path);
-    if (dir == NULL)
+    if (dir == nullptr)
         return errno == ENOENT && is_there(f) ? 0 : -errno;
     int err = 0;
-    for (struct dirent *e; err == 0 && (errno = 0, e = readdir(dir)) != NULL;) {
+    for (struct dirent *e; err == 0 && (errno = 0, e = readdir(dir)) != nullptr;) {
         struct store_key key = {0};
         bool folder = is_folder(dir, e);
         int size =

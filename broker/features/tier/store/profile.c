@@ -11,7 +11,7 @@
 const char *profile_variable(const char *name)
 {
     const char *value = getenv(name);
-    return value != NULL && *value != '\0' ? value : NULL;
+    return value != nullptr && *value != '\0' ? value : nullptr;
 }
 
 /* A key without a value is the `parent` of the indented lines after it. "": there is none. */
@@ -79,13 +79,13 @@ static bool file_get(bool of_config, struct wanted wanted, char *out, size_t siz
         profile_variable(of_config ? "AWS_CONFIG_FILE" : "AWS_SHARED_CREDENTIALS_FILE");
     char whole[1024];
     struct buffer text = {0};
-    path = path != NULL ? path : of_config ? "~/.aws/config" : "~/.aws/credentials";
+    path = path != nullptr ? path : of_config ? "~/.aws/config" : "~/.aws/credentials";
     if (strncmp(path, "~/", 2) == 0) {
-        snprintf(whole, sizeof(whole), "%s%s", home != NULL ? home : "", path + 1);
+        snprintf(whole, sizeof(whole), "%s%s", home != nullptr ? home : "", path + 1);
         path = whole;
     }
     out[0] = '\0';
-    if (text_file_read(path, &text) == NULL)
+    if (text_file_read(path, &text) == nullptr)
         snprintf(out, size, SLICE_FMT, SLICE_ARG(find_in(buffer_slice(&text), wanted)));
     text_wipe(&text);
     return out[0] != '\0';
@@ -94,7 +94,7 @@ static bool file_get(bool of_config, struct wanted wanted, char *out, size_t siz
 bool profile_get(const char *key, char *out, size_t size)
 {
     const char *name = profile_variable("AWS_PROFILE");
-    name = name != NULL ? name : "default";
+    name = name != nullptr ? name : "default";
     return file_get(false, (struct wanted){"", name, "", key}, out, size) ||
            file_get(true, (struct wanted){"profile", name, "", key}, out, size);
 }
@@ -103,16 +103,16 @@ const char *profile_endpoint(const char *service, const char *variable, char *ou
 {
     char value[200];
     const char *ignored = profile_variable("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS");
-    if (ignored == NULL && profile_get("ignore_configured_endpoint_urls", value, sizeof(value)))
+    if (ignored == nullptr && profile_get("ignore_configured_endpoint_urls", value, sizeof(value)))
         ignored = value;
-    if (ignored != NULL && strcasecmp(ignored, "true") == 0)
-        return NULL;
-    if (profile_variable(variable) != NULL)
+    if (ignored != nullptr && strcasecmp(ignored, "true") == 0)
+        return nullptr;
+    if (profile_variable(variable) != nullptr)
         return profile_variable(variable);
-    if (profile_variable("AWS_ENDPOINT_URL") != NULL)
+    if (profile_variable("AWS_ENDPOINT_URL") != nullptr)
         return profile_variable("AWS_ENDPOINT_URL");
     if (profile_get("services", value, sizeof(value)) &&
         file_get(true, (struct wanted){"services", value, service, "endpoint_url"}, out, size))
         return out;
-    return profile_get("endpoint_url", out, size) ? out : NULL;
+    return profile_get("endpoint_url", out, size) ? out : nullptr;
 }

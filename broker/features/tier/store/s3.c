@@ -123,12 +123,12 @@ static bool get_take(void *arg, struct web_answer *a, struct slice piece)
 {
     struct download *d = arg;
     struct store_call *call = d->call;
-    int64_t most = call->size >= 0      ? call->size
-                   : call->path != NULL ? WHOLE_BYTES_MAX
-                                        : WEB_ANSWER_BYTES_MAX;
+    int64_t most = call->size >= 0         ? call->size
+                   : call->path != nullptr ? WHOLE_BYTES_MAX
+                                           : WEB_ANSWER_BYTES_MAX;
     if (!is_right_range(call, a) || d->got + (int64_t)piece.size > most)
         return wrong(a, "the store sends other bytes than the range that was asked for") == 0;
-    if (call->path != NULL)
+    if (call->path != nullptr)
         return (a->local_err = download_add(d, piece)) == 0;
     buffer_append_slice(&call->bytes, piece);
     d->got += (int64_t)piece.size;
@@ -141,7 +141,7 @@ static int get_judge(void *arg, struct web_answer *a)
     const char *whole = strchr(a->range, '/');
     if (is_right_range(d->call, a) && d->got >= d->call->size)
         return 0;
-    if (whole == NULL || strtoll(whole + 1, NULL, 10) != d->call->position + d->got)
+    if (whole == nullptr || strtoll(whole + 1, nullptr, 10) != d->call->position + d->got)
         return wrong(a, "the store sends less than the range that was asked for");
     snprintf(a->failure, sizeof(a->failure), "the object is too short");
     return -ERANGE;
@@ -155,12 +155,12 @@ static int get(struct s3 *s, struct store_call *call)
              call->position + call->size - 1);
     struct s3_request r = {.method = "GET",
                            .key = call->key,
-                           .range = call->size >= 0 ? range : NULL,
+                           .range = call->size >= 0 ? range : nullptr,
                            .take = get_take,
                            .restart = get_restart,
                            .judge = get_judge,
                            .arg = &d};
-    int err = call->path != NULL ? fs_real.open(NULL, call->path, FS_CREATE, &d.file) : 0;
+    int err = call->path != nullptr ? fs_real.open(nullptr, call->path, FS_CREATE, &d.file) : 0;
     if (err != 0) {
         snprintf(call->reason, sizeof(call->reason), "%.150s: %s", call->path, strerror(-err));
         return err == -ENOENT ? -EIO : err;
@@ -169,8 +169,8 @@ static int get(struct s3 *s, struct store_call *call)
     if (err == 0 && d.unwritten.size > 0 && (err = download_write(&d)) != 0)
         snprintf(call->reason, sizeof(call->reason), "a local file: %s", strerror(-err));
     buffer_deinit(&d.unwritten);
-    if (call->path != NULL)
-        fs_real.close(NULL, d.file);
+    if (call->path != nullptr)
+        fs_real.close(nullptr, d.file);
     return err;
 }
 
@@ -190,12 +190,12 @@ static void list_add(const struct listing *l, struct slice entry, bool folder)
     if (!xml_text(entry, folder ? "Prefix" : "Key", whole, at + STORE_KEY_SIZE) ||
         strncmp(whole, l->s->bucket.prefix, at) != 0 || whole[at] == '\0' ||
         strncmp(whole + at, l->call->key, strlen(l->call->key)) != 0 ||
-        whole[strspn(whole, KEY_LETTERS)] != '\0' || strstr(whole, "/.") != NULL ||
+        whole[strspn(whole, KEY_LETTERS)] != '\0' || strstr(whole, "/.") != nullptr ||
         (whole[strlen(whole) - 1] == '/') != folder)
         return;
     memcpy(key.text, whole + at, strlen(whole + at));
     xml_text(entry, "Size", size, sizeof(size));
-    key.size = strtoll(size, NULL, 10);
+    key.size = strtoll(size, nullptr, 10);
     vec_push(&l->call->keys, key);
 }
 
@@ -320,7 +320,7 @@ static void find_region(struct s3 *s, const struct config *c)
                                  profile_variable("AWS_REGION"),
                                  profile_variable("AWS_DEFAULT_REGION")};
     FOR_EACH (region, named, ARRAY_COUNT(named))
-        if (*region != NULL && s->region[0] == '\0')
+        if (*region != nullptr && s->region[0] == '\0')
             snprintf(s->region, sizeof(s->region), "%s", *region);
     if (s->region[0] == '\0' && !profile_get("region", s->region, sizeof(s->region)))
         snprintf(s->region, sizeof(s->region), "us-east-1");
@@ -332,9 +332,9 @@ static int read_address(struct s3 *s, const struct config *c)
     const char *url = config_text(c, CONFIG_STORE_URL);
     const char *own = config_text(c, CONFIG_STORE_ENDPOINT);
     const char *endpoint =
-        own != NULL ? own : profile_endpoint("s3", "AWS_ENDPOINT_URL_S3", named, sizeof(named));
+        own != nullptr ? own : profile_endpoint("s3", "AWS_ENDPOINT_URL_S3", named, sizeof(named));
     /* config_refuse() would show the password. */
-    if (strchr(url, '@') != NULL || (endpoint != NULL && strchr(endpoint, '@') != NULL))
+    if (strchr(url, '@') != nullptr || (endpoint != nullptr && strchr(endpoint, '@') != nullptr))
         return refuse("a URL must not have keys in it: set remote.storage.access.key.id and "
                       "remote.storage.secret.access.key");
     if (!address_of_bucket(url, &s->bucket))
@@ -344,10 +344,10 @@ static int read_address(struct s3 *s, const struct config *c)
     if (!address_is_region(s->region))
         return refuse("remote.storage.region or AWS_REGION is not a name such as eu-west-1");
     if (!address_set_host(&s->bucket, endpoint, s->region))
-        return own != NULL ? config_refuse(c, CONFIG_STORE_ENDPOINT, ENDPOINT_FORM)
-                           : refuse("AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL or the profile's "
-                                    "endpoint_url must be " ENDPOINT_FORM);
-    if (endpoint != NULL && config_number(c, CONFIG_STORE_PATH_STYLE) == 0 &&
+        return own != nullptr ? config_refuse(c, CONFIG_STORE_ENDPOINT, ENDPOINT_FORM)
+                              : refuse("AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL or the profile's "
+                                       "endpoint_url must be " ENDPOINT_FORM);
+    if (endpoint != nullptr && config_number(c, CONFIG_STORE_PATH_STYLE) == 0 &&
         !address_move_bucket_to_host(&s->bucket))
         return config_refuse(c, CONFIG_STORE_PATH_STYLE,
                              "true, because BUCKET.ENDPOINT is no host name");
@@ -358,15 +358,16 @@ static int read_encryption(struct s3 *s, const struct config *c)
 {
     const char *kind = config_text(c, CONFIG_STORE_SSE),
                *key = config_text(c, CONFIG_STORE_SSE_KEY);
-    bool kms = kind != NULL && (strcmp(kind, "aws:kms") == 0 || strcmp(kind, "aws:kms:dsse") == 0);
-    if (kind != NULL && !kms && strcmp(kind, "AES256") != 0)
+    bool kms =
+        kind != nullptr && (strcmp(kind, "aws:kms") == 0 || strcmp(kind, "aws:kms:dsse") == 0);
+    if (kind != nullptr && !kms && strcmp(kind, "AES256") != 0)
         return config_refuse(c, CONFIG_STORE_SSE, "AES256, aws:kms or aws:kms:dsse");
-    if (key != NULL && (!kms || strlen(key) > 256 || key[strspn(key, KEY_LETTERS ":")] != '\0'))
+    if (key != nullptr && (!kms || strlen(key) > 256 || key[strspn(key, KEY_LETTERS ":")] != '\0'))
         return config_refuse(c, CONFIG_STORE_SSE_KEY,
                              "a key's id, alias or ARN, with remote.storage.sse=aws:kms");
-    if (kind != NULL)
+    if (kind != nullptr)
         snprintf(s->sse, sizeof(s->sse), "x-amz-server-side-encryption:%s", kind);
-    if (key != NULL)
+    if (key != nullptr)
         snprintf(s->sse_key, sizeof(s->sse_key), "x-amz-server-side-encryption-aws-kms-key-id:%s",
                  key);
     return 0;
@@ -380,7 +381,7 @@ static void variables_warn(void)
         {"AWS_CA_BUNDLE", "remote.storage.ca.location"}};
     FOR_EACH (it, IGNORED, ARRAY_COUNT(IGNORED)) {
         const char *value = profile_variable((*it)[0]);
-        if (value != NULL && strcasecmp(value, "false") != 0)
+        if (value != nullptr && strcasecmp(value, "false") != 0)
             LOG_WARN("a variable of AWS has no effect", "variable=%s instead=%s", (*it)[0],
                      (*it)[1]);
     }
@@ -394,18 +395,18 @@ static int read_settings(struct s3 *s, const struct config *c)
     int err = read_address(s, c);
     if (err != 0 || (err = read_encryption(s, c)) != 0)
         return err;
-    if (trusted != NULL && access(trusted, R_OK) != 0)
+    if (trusted != nullptr && access(trusted, R_OK) != 0)
         return config_refuse(c, CONFIG_STORE_TRUSTED, "a PEM file that can be read");
     struct web_settings settings = {.trusted = trusted,
                                     .trust_advice = "see remote.storage.ca.location",
                                     .stopped = &s->pools.stopped,
                                     .keeps_connections = true};
-    if ((s->web = web_new(&settings, &why)) == NULL) {
+    if ((s->web = web_new(&settings, &why)) == nullptr) {
         snprintf(reason, sizeof(reason), "%.150s; " WEB_INSTALL, why);
         return refuse(reason);
     }
     s->credentials = credentials_new(c, s->region, s->web, reason);
-    return s->credentials != NULL ? 0 : refuse(reason);
+    return s->credentials != nullptr ? 0 : refuse(reason);
 }
 
 int s3_store_open(const struct config *c, struct store_host *out)
@@ -416,7 +417,7 @@ int s3_store_open(const struct config *c, struct store_host *out)
     s->timeout_ms = config_number(c, CONFIG_STORE_TIMEOUT_MS);
     s->allowed = S3_TRANSFERS_MAX;
     mutex_init(&s->lock);
-    pthread_cond_init(&s->room, NULL);
+    pthread_cond_init(&s->room, nullptr);
     int err = read_settings(s, c);
     if (err != 0)
         s3_free(&s->pools);

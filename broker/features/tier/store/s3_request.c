@@ -45,12 +45,12 @@ static int64_t body_read(const void *request, int64_t position, void *to, size_t
             continue;
         }
         size = MIN(size, (size_t)(part->size - position));
-        if (part->bytes != NULL) {
+        if (part->bytes != nullptr) {
             memcpy(to, part->bytes + position, size);
             return (int64_t)size;
         }
         struct fs_file file = {.fd = part->fd};
-        int64_t got = fs_real.read(NULL, file, to, size, part->position + position);
+        int64_t got = fs_real.read(nullptr, file, to, size, part->position + position);
         return got == 0 ? -ENODATA : got;
     }
     return 0;
@@ -63,13 +63,13 @@ int s3_body_digest(const struct s3_request *r, char header[S3_MD5_SIZE], int64_t
     uint8_t digest[EVP_MAX_MD_SIZE], *piece = mem_alloc(PIECE_BYTES);
     unsigned size = 0;
     struct buffer text = {0};
-    EVP_MD *md5 = EVP_MD_fetch(NULL, "MD5", "-fips");
-    OSSL_LIB_CTX *unconfigured = md5 == NULL ? OSSL_LIB_CTX_new() : NULL;
-    if (unconfigured != NULL)
+    EVP_MD *md5 = EVP_MD_fetch(nullptr, "MD5", "-fips");
+    OSSL_LIB_CTX *unconfigured = md5 == nullptr ? OSSL_LIB_CTX_new() : nullptr;
+    if (unconfigured != nullptr)
         md5 = EVP_MD_fetch(unconfigured, "MD5", "-fips");
     ERR_clear_error();
     EVP_MD_CTX *md = EVP_MD_CTX_new();
-    int64_t n = md5 != NULL && EVP_DigestInit_ex(md, md5, NULL) == 1 ? 1 : -ENOTSUP;
+    int64_t n = md5 != nullptr && EVP_DigestInit_ex(md, md5, nullptr) == 1 ? 1 : -ENOTSUP;
     for (*bytes = 0; n > 0; *bytes += n)
         if ((n = body_read(r, *bytes, piece, PIECE_BYTES)) > 0)
             CHECK(EVP_DigestUpdate(md, piece, (size_t)n) == 1);
@@ -106,8 +106,8 @@ static struct web_answer exchange(struct sending *x, bool fresh)
         sigv4_hash(r->parts_count > 0 ? slice_of(r->parts->bytes, (size_t)r->parts->size)
                                       : SLICE(""),
                    payload);
-    const char *query = r->query != NULL ? r->query : "";
-    const char *path = r->key != NULL
+    const char *query = r->query != nullptr ? r->query : "";
+    const char *path = r->key != nullptr
                            ? text_of(arena_printf(&a, "%s/%s%s", b->path, b->prefix, r->key))
                        : b->path[0] != '\0' ? b->path
                                             : "/";
@@ -115,16 +115,16 @@ static struct web_answer exchange(struct sending *x, bool fresh)
         .method = r->method,
         .url = text_of(arena_printf(&a, "%s://%s%s%s%s", b->scheme, b->host, path,
                                     *query != '\0' ? "?" : "", query)),
-        .headers = {x->md5[0] != '\0' ? x->md5 : NULL,
+        .headers = {x->md5[0] != '\0' ? x->md5 : nullptr,
                     text_of(arena_printf(&a, "host:%s", b->host)),
-                    r->if_absent ? "if-none-match:*" : NULL,
+                    r->if_absent ? "if-none-match:*" : nullptr,
                     text_of(arena_printf(&a, "x-amz-content-sha256:%s", payload)),
                     text_of(arena_printf(&a, "x-amz-date:%s", time)),
                     x->keys.token[0] != '\0'
                         ? text_of(arena_printf(&a, "x-amz-security-token:%s", x->keys.token))
-                        : NULL,
-                    uploads && s->sse[0] != '\0' ? s->sse : NULL,
-                    uploads && s->sse_key[0] != '\0' ? s->sse_key : NULL, r->range},
+                        : nullptr,
+                    uploads && s->sse[0] != '\0' ? s->sse : nullptr,
+                    uploads && s->sse_key[0] != '\0' ? s->sse_key : nullptr, r->range},
         .give = body_read,
         .body = r,
         .body_bytes = x->body_bytes,
@@ -175,7 +175,7 @@ static bool is(const struct sending *x, const char *code)
 /* These may come with status 400 or 403. */
 static bool is_throttled(const struct sending *x)
 {
-    return strstr(x->code, "Throttl") != NULL || is(x, "SlowDown") ||
+    return strstr(x->code, "Throttl") != nullptr || is(x, "SlowDown") ||
            is(x, "RequestLimitExceeded") || is(x, "TooManyRequestsException");
 }
 
@@ -189,7 +189,7 @@ static bool is_conflict(const struct sending *x)
 static bool clock_adjusted(struct sending *x, const struct web_answer *a)
 {
     struct tm tm = {0};
-    if (strptime(a->date, "%a, %d %b %Y %H:%M:%S", &tm) == NULL)
+    if (strptime(a->date, "%a, %d %b %Y %H:%M:%S", &tm) == nullptr)
         return false;
     int64_t ahead_ms = (int64_t)timegm(&tm) * 1000 - clock_wall_ms();
     if (llabs(ahead_ms - x->ahead_ms) < SKEW_MS)
@@ -222,7 +222,7 @@ static const char *sentence_of(const char *code)
     for (size_t i = 0; i < ARRAY_COUNT(SENTENCES); i++)
         if (strncmp(code, SENTENCES[i][0], strlen(SENTENCES[i][0])) == 0)
             return SENTENCES[i][1];
-    return NULL;
+    return nullptr;
 }
 
 /* The store's own message is never shown, because it may repeat a key. */
@@ -239,13 +239,13 @@ static void explain(const struct sending *x, const struct web_answer *a, char *o
     else if (a->status / 100 == 3)
         snprintf(out, size,
                  "it redirects: check remote.storage.region and remote.storage.endpoint");
-    else if (sentence != NULL)
+    else if (sentence != nullptr)
         snprintf(out, size, "%s", sentence);
     else if (is(x, "InvalidAccessKeyId"))
         snprintf(out, size, "the store does not know the key id from %s", source);
     else if (is(x, "SignatureDoesNotMatch"))
         snprintf(out, size, "the secret key from %s is wrong", source);
-    else if (strstr(x->code, "Token") != NULL)
+    else if (strstr(x->code, "Token") != nullptr)
         snprintf(out, size, "the session token from %s is wrong or has expired", source);
     else if (a->status == 403 && strcmp(x->r->method, "PUT") == 0)
         snprintf(out, size, "the key from %s is wrong or may not PUT, or a policy demands %s",
@@ -288,12 +288,12 @@ static int attempt(struct sending *x, bool fresh)
     struct s3_request *r = x->r;
     x->ahead_ms = atomic_load(&x->s->pools.ahead_ms);
     if (!credentials_get(x->s->credentials, clock_wall_ms() + x->ahead_ms, &x->keys, x->reason)) {
-        if (x->s->waits == NULL || !credentials_source_is_busy(x->s->credentials))
+        if (x->s->waits == nullptr || !credentials_source_is_busy(x->s->credentials))
             return -EACCES;
         atomic_store(&x->s->has_answered, true);
         return -EAGAIN;
     }
-    if (r->restart != NULL)
+    if (r->restart != nullptr)
         r->restart(r->arg);
     struct web_answer a = exchange_in_turn(x, fresh);
     xml_text(xml_find(buffer_slice(&a.body), "Error"), "Code", x->code, sizeof(x->code));
@@ -306,7 +306,7 @@ static int attempt(struct sending *x, bool fresh)
     else if (a.status / 100 != 2 || (x->code[0] != '\0' && strcmp(r->method, "POST") != 0))
         err = refused(x, &a);
     else
-        err = r->judge != NULL ? r->judge(r->arg, &a) : 0;
+        err = r->judge != nullptr ? r->judge(r->arg, &a) : 0;
     if (err != 0)
         snprintf(x->reason, STORE_REASON_SIZE, "s3://%.63s: %.159s", x->s->bucket.name, a.failure);
     buffer_deinit(&a.body);
@@ -344,10 +344,11 @@ int s3_send(struct s3 *s, struct s3_request *r, char reason[STORE_REASON_SIZE])
         int64_t now_ms = clock_monotonic_ms();
         int64_t left_ms = began_ms + PATIENCE * s->timeout_ms - now_ms;
         /* A node tries again by itself, and reports the cause meanwhile. */
-        bool is_patient = s->waits != NULL && atomic_load(&s->has_answered) && r->status / 100 != 2;
+        bool is_patient =
+            s->waits != nullptr && atomic_load(&s->has_answered) && r->status / 100 != 2;
         bool is_long = attempts >= ATTEMPTS_MAX || now_ms >= began_ms + s->timeout_ms;
         if (is_long && (!is_patient || left_ms <= 0))
-            return s->waits != NULL && r->status / 100 != 2 ? -ETIMEDOUT : -EIO;
+            return s->waits != nullptr && r->status / 100 != 2 ? -ETIMEDOUT : -EIO;
         if (is_long)
             wait_tell(s, reason, left_ms);
         pause_before(s, attempts);

@@ -30,10 +30,11 @@ static EVP_CIPHER_CTX *cipher_new(const char *secret, const uint8_t head[HEAD_SI
     if (PKCS5_PBKDF2_HMAC(secret, -1, head, HEAD_SIZE, ITERATIONS, EVP_sha512(), sizeof(made),
                           made) != 1) {
         ERR_clear_error();
-        return NULL;
+        return nullptr;
     }
     EVP_CIPHER_CTX *cipher = EVP_CIPHER_CTX_new();
-    CHECK(EVP_CipherInit_ex(cipher, EVP_aes_256_gcm(), NULL, made, made + KEY_SIZE, encrypts) == 1);
+    CHECK(EVP_CipherInit_ex(cipher, EVP_aes_256_gcm(), nullptr, made, made + KEY_SIZE, encrypts) ==
+          1);
     OPENSSL_cleanse(made, sizeof(made));
     return cipher;
 }
@@ -44,7 +45,7 @@ static int pass(EVP_CIPHER_CTX *cipher, struct span from, struct span to, int64_
     int err = 0, made;
     for (int64_t at = 0; err == 0 && at < size; at += BLOCK_BYTES) {
         int64_t wanted = MIN(size - at, (int64_t)BLOCK_BYTES);
-        int64_t got = fs_real.read(NULL, from.file, block, (size_t)wanted, from.position + at);
+        int64_t got = fs_real.read(nullptr, from.file, block, (size_t)wanted, from.position + at);
         if (got != wanted || EVP_CipherUpdate(cipher, block, &made, block, (int)got) != 1)
             err = got < 0 ? (int)got : -EIO;
         else
@@ -57,11 +58,11 @@ static int pass(EVP_CIPHER_CTX *cipher, struct span from, struct span to, int64_
 int64_t seal_close(const char *secret, struct fs_file from, struct fs_file to)
 {
     uint8_t head[HEAD_SIZE] = {FORMAT}, tag[TAG_SIZE];
-    int64_t size = fs_real.size(NULL, from);
+    int64_t size = fs_real.size(nullptr, from);
     int none;
     rng_system_bytes(head + 1, HEAD_SIZE - 1);
     EVP_CIPHER_CTX *cipher = cipher_new(secret, head, true);
-    if (cipher == NULL)
+    if (cipher == nullptr)
         return -EKEYREJECTED;
     int err = size < 0 ? (int)size : fs_write_at(&fs_real, to, head, HEAD_SIZE, 0);
     if (err == 0)
@@ -77,13 +78,13 @@ int64_t seal_close(const char *secret, struct fs_file from, struct fs_file to)
 int64_t seal_open(const char *secret, struct fs_file from, struct fs_file to)
 {
     uint8_t head[HEAD_SIZE], tag[TAG_SIZE];
-    int64_t size = fs_real.size(NULL, from) - HEAD_SIZE - TAG_SIZE;
+    int64_t size = fs_real.size(nullptr, from) - HEAD_SIZE - TAG_SIZE;
     int none;
-    if (size < 0 || fs_real.read(NULL, from, head, HEAD_SIZE, 0) != HEAD_SIZE ||
-        fs_real.read(NULL, from, tag, TAG_SIZE, HEAD_SIZE + size) != TAG_SIZE)
+    if (size < 0 || fs_real.read(nullptr, from, head, HEAD_SIZE, 0) != HEAD_SIZE ||
+        fs_real.read(nullptr, from, tag, TAG_SIZE, HEAD_SIZE + size) != TAG_SIZE)
         return -EBADMSG;
     EVP_CIPHER_CTX *cipher = cipher_new(secret, head, false);
-    if (cipher == NULL)
+    if (cipher == nullptr)
         return -EKEYREJECTED;
     int err = pass(cipher, (struct span){from, HEAD_SIZE}, (struct span){to, 0}, size);
     if (err == 0 && (EVP_CIPHER_CTX_ctrl(cipher, EVP_CTRL_AEAD_SET_TAG, TAG_SIZE, tag) != 1 ||

@@ -22,7 +22,7 @@ void sigv4_time(int64_t wall_ms, char out[SIGV4_TIME_SIZE])
 {
     struct tm tm;
     time_t seconds = (time_t)(wall_ms / 1000);
-    if (gmtime_r(&seconds, &tm) == NULL ||
+    if (gmtime_r(&seconds, &tm) == nullptr ||
         strftime(out, SIGV4_TIME_SIZE, "%Y%m%dT%H%M%SZ", &tm) == 0)
         snprintf(out, SIGV4_TIME_SIZE, "19700101T000000Z");
 }
@@ -30,14 +30,14 @@ void sigv4_time(int64_t wall_ms, char out[SIGV4_TIME_SIZE])
 void sigv4_hash(struct slice bytes, char out[SIGV4_HEX_SIZE])
 {
     uint8_t digest[SHA256_DIGEST_LENGTH];
-    CHECK(SHA256(bytes.data, bytes.size, digest) != NULL);
+    CHECK(SHA256(bytes.data, bytes.size, digest) != nullptr);
     hex(digest, out);
 }
 
 void sigv4_encode(struct buffer *out, struct slice text)
 {
     FOR_EACH (c, text.data, text.size) {
-        if (*c < 128 && (isalnum(*c) || memchr("-_.~", *c, 4) != NULL))
+        if (*c < 128 && (isalnum(*c) || memchr("-_.~", *c, 4) != nullptr))
             buffer_append(out, c, 1);
         else
             buffer_printf(out, "%%%02X", *c);
@@ -50,7 +50,7 @@ static void canonical_hash(const struct sigv4_request *r, struct buffer *names,
     struct buffer text = {0};
     buffer_printf(&text, "%s\n%s\n%s\n", r->method, r->path, r->query);
     FOR_EACH (header, r->headers, r->headers_count) {
-        if (*header == NULL)
+        if (*header == nullptr)
             continue;
         buffer_printf(&text, "%s\n", *header);
         buffer_printf(names, "%s%.*s", names->size > 0 ? ";" : "", (int)strcspn(*header, ":"),
@@ -74,7 +74,7 @@ void sigv4_sign(const struct sigv4_request *r, const struct aws_keys *keys, stru
     int size = snprintf(key, sizeof(key), "AWS4%s", keys->secret);
     FOR_EACH (step, steps, ARRAY_COUNT(steps)) {
         /* In FIPS mode OpenSSL may refuse a short secret. The store refuses this signature. */
-        if (HMAC(EVP_sha256(), key, size, step->data, step->size, digest, NULL) == NULL) {
+        if (HMAC(EVP_sha256(), key, size, step->data, step->size, digest, nullptr) == nullptr) {
             ERR_clear_error();
             memset(digest, 0, sizeof(digest));
         }

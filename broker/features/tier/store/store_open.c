@@ -12,7 +12,7 @@
 
 bool store_is_wanted(const struct config *c)
 {
-    return config_number(c, CONFIG_TIER) != 0 && config_text(c, CONFIG_STORE_URL) != NULL;
+    return config_number(c, CONFIG_TIER) != 0 && config_text(c, CONFIG_STORE_URL) != nullptr;
 }
 
 int store_open(const struct config *c, struct store_host *out)
@@ -20,7 +20,8 @@ int store_open(const struct config *c, struct store_host *out)
     const char *url = config_text(c, CONFIG_STORE_URL);
     if (strncmp(url, "s3://", 5) == 0)
         return s3_store_open(c, out);
-    if (strncmp(url, FILE_SCHEME "/", strlen(FILE_SCHEME "/")) != 0 && strchr(url, '@') != NULL) {
+    if (strncmp(url, FILE_SCHEME "/", strlen(FILE_SCHEME "/")) != 0 &&
+        strchr(url, '@') != nullptr) {
         /* config_refuse() would show the password. */
         LOG_ERROR("cannot use the store", "reason=\"remote.storage.url must be s3://BUCKET/PREFIX "
                                           "or file:///FOLDER, without keys\"");

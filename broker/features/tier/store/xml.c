@@ -14,14 +14,14 @@ struct slice xml_next(struct slice *rest, const char *name)
     if (rest->size == 0)
         return SLICE_NULL;
     const uint8_t *at = rest->data, *end = at + rest->size;
-    while ((at = memchr(at, '<', (size_t)(end - at))) != NULL && (size_t)(end - ++at) > size) {
-        if (memcmp(at, name, size) != 0 || memchr("> /\t\r\n", at[size], 6) == NULL)
+    while ((at = memchr(at, '<', (size_t)(end - at))) != nullptr && (size_t)(end - ++at) > size) {
+        if (memcmp(at, name, size) != 0 || memchr("> /\t\r\n", at[size], 6) == nullptr)
             continue;
         const uint8_t *open = memchr(at, '>', (size_t)(end - at));
-        bool empty = open != NULL && open[-1] == '/';
+        bool empty = open != nullptr && open[-1] == '/';
         const uint8_t *last =
-            open == NULL || empty ? open : memmem(open, (size_t)(end - open), close, size + 3);
-        if (last == NULL)
+            open == nullptr || empty ? open : memmem(open, (size_t)(end - open), close, size + 3);
+        if (last == nullptr)
             break;
         const uint8_t *after = empty ? open + 1 : last + size + 3;
         *rest = slice_of(after, (size_t)(end - after));
@@ -50,7 +50,7 @@ static long entity_of(struct slice text, size_t *size)
             return **known;
     if (name[0] != '#')
         return 0;
-    return name[1] == 'x' ? strtol(name + 2, NULL, 16) : strtol(name + 1, NULL, 10);
+    return name[1] == 'x' ? strtol(name + 2, nullptr, 16) : strtol(name + 1, nullptr, 10);
 }
 
 bool xml_text(struct slice xml, const char *name, char *out, size_t size)

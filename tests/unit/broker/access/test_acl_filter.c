@@ -30,13 +30,13 @@ TEST(names_match_by_the_type_of_pattern)
         const char *name;
         const char *matches; /* one digit for each of the four ACLs below; 1: match */
     } CASES[] = {
-        {ACL_LITERAL, "foobar", "1000"},  {ACL_LITERAL, "*", "0100"},
-        {ACL_LITERAL, "foo", "0000"},     {ACL_PREFIXED, "foo", "0010"},
-        {ACL_PREFIXED, "foobar", "0000"}, {ACL_ANY_PATTERN, "foo", "0010"},
-        {ACL_ANY_PATTERN, "*", "0101"},   {ACL_MATCH, "foobar", "1110"},
-        {ACL_MATCH, "bar", "0100"},       {ACL_MATCH, "*x", "0101"},
-        {ACL_MATCH, NULL, "1111"},        {ACL_LITERAL, NULL, "1100"},
-        {ACL_ANY_PATTERN, NULL, "1111"},
+        {ACL_LITERAL, "foobar", "1000"},    {ACL_LITERAL, "*", "0100"},
+        {ACL_LITERAL, "foo", "0000"},       {ACL_PREFIXED, "foo", "0010"},
+        {ACL_PREFIXED, "foobar", "0000"},   {ACL_ANY_PATTERN, "foo", "0010"},
+        {ACL_ANY_PATTERN, "*", "0101"},     {ACL_MATCH, "foobar", "1110"},
+        {ACL_MATCH, "bar", "0100"},         {ACL_MATCH, "*x", "0101"},
+        {ACL_MATCH, nullptr, "1111"},       {ACL_LITERAL, nullptr, "1100"},
+        {ACL_ANY_PATTERN, nullptr, "1111"},
     };
     const struct acl acls[] = {make(ACL_LITERAL, "foobar"), make(ACL_LITERAL, "*"),
                                make(ACL_PREFIXED, "foo"), make(ACL_PREFIXED, "*")};
@@ -96,7 +96,7 @@ TEST(the_range_leaves_out_nothing_that_matches)
         int count, inside = 0, all = 0;
         f.resource = (uint8_t)(ACL_ANY_RESOURCE + rng_below(&rng, 4));
         f.pattern = (uint8_t)(ACL_ANY_PATTERN + rng_below(&rng, 4));
-        f.name = slice_from_text(rng_below(&rng, 5) ? NAMES[rng_below(&rng, 5)] : NULL);
+        f.name = slice_from_text(rng_below(&rng, 5) ? NAMES[rng_below(&rng, 5)] : nullptr);
         int first = acl_filter_range(&f, acls, ARRAY_COUNT(acls), &count);
         FOR_EACH (acl, acls, ARRAY_COUNT(acls))
             all += acl_filter_matches(&f, acl);

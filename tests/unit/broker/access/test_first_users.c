@@ -72,7 +72,7 @@ TEST(a_list_of_users_that_is_not_valid_is_refused)
     arena_init(&arena, 0);
     FOR_EACH (text, WRONG, ARRAY_COUNT(WRONG)) {
         const char *wrong = first(*text, &arena, &u, &count);
-        if (wrong == NULL)
+        if (wrong == nullptr)
             fail_msg("taken: %s", *text);
     }
     arena_deinit(&arena);

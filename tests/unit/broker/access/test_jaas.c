@@ -50,7 +50,7 @@ TEST(what_java_refuses_is_refused)
     };
     FOR_EACH (wrong, WRONG, ARRAY_COUNT(WRONG)) {
         struct jaas j;
-        if (jaas_read(&j, *wrong) == NULL)
+        if (jaas_read(&j, *wrong) == nullptr)
             fail_msg("%s is taken", *wrong);
         jaas_deinit(&j);
     }

@@ -165,8 +165,8 @@ static bool token_holds(struct drawn *d)
                            : damaged(d, good, good.size - 1);
     struct token_keys *keys = token_keys_read(SLICE(KEYS));
     struct buffer user = {0};
-    bool holds = token_check(&RULES, keys, bad, 1500, &user).wrong != NULL && user.size == 0 &&
-                 token_check(&RULES, keys, good, 1500, &user).wrong == NULL;
+    bool holds = token_check(&RULES, keys, bad, 1500, &user).wrong != nullptr && user.size == 0 &&
+                 token_check(&RULES, keys, good, 1500, &user).wrong == nullptr;
     token_keys_free(keys);
     buffer_deinit(&user);
     return holds;

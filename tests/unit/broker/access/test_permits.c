@@ -27,7 +27,7 @@ static bool reads(struct permits *p, const struct access_rules *rules, int64_t v
 TEST(a_changed_acl_counts_at_once)
 {
     struct access_rules none = {0}, some = {&acl, 1, false};
-    struct permits *p = alice(NULL, false);
+    struct permits *p = alice(nullptr, false);
     assert_false(reads(p, &none, 0, SLICE("t")));
     assert_true(reads(p, &some, 1, SLICE("t")));
     assert_false(reads(p, &none, 2, SLICE("t")));
@@ -37,7 +37,7 @@ TEST(a_changed_acl_counts_at_once)
 TEST(a_decision_is_made_once)
 {
     struct access_rules none = {0}, some = {&acl, 1, false};
-    struct permits *p = alice(NULL, false);
+    struct permits *p = alice(nullptr, false);
     assert_true(reads(p, &some, 1, SLICE("t")));
     assert_true(reads(p, &none, 1, SLICE("t"))); /* same version: the cached decision is used */
     assert_false((permits_find(p, &none, 1, ACL_GROUP, SLICE("t")) & ACCESS(ACL_READ)) != 0);
@@ -47,7 +47,7 @@ TEST(a_decision_is_made_once)
 TEST(memory_is_bounded_and_long_names_are_right)
 {
     struct access_rules some = {&acl, 1, false};
-    struct permits *p = alice(NULL, false);
+    struct permits *p = alice(nullptr, false);
     char name[1000];
     for (int i = 0; i < 5000; i++) {
         int size = snprintf(name, sizeof(name), "topic-%d", i);
@@ -65,7 +65,7 @@ TEST(memory_is_bounded_and_long_names_are_right)
 TEST(super_users_and_nodes_may_do_everything)
 {
     struct access_rules none = {0};
-    struct permits *super = alice("User:bob;User:alice", false), *node = alice(NULL, true);
+    struct permits *super = alice("User:bob;User:alice", false), *node = alice(nullptr, true);
     assert_int_equal(permits_find(super, &none, 0, ACL_CLUSTER, ACL_CLUSTER_NAME),
                      ACCESS_EVERYTHING);
     assert_int_equal(permits_find(node, &none, 0, ACL_CLUSTER, ACL_CLUSTER_NAME),
@@ -77,7 +77,7 @@ TEST(super_users_and_nodes_may_do_everything)
 TEST(a_refusal_is_new_once_for_each_operation)
 {
     struct access_rules some = {&acl, 1, false};
-    struct permits *p = alice(NULL, false);
+    struct permits *p = alice(nullptr, false);
     assert_true(reads(p, &some, 1, SLICE("t")));
     assert_true(permits_note_refusal(p, ACL_TOPIC, SLICE("t"), ACL_WRITE));
     assert_false(permits_note_refusal(p, ACL_TOPIC, SLICE("t"), ACL_WRITE));
@@ -89,7 +89,7 @@ TEST(a_refusal_is_new_once_for_each_operation)
 TEST(a_client_cannot_fill_the_log)
 {
     struct access_rules none = {0};
-    struct permits *p = alice(NULL, false);
+    struct permits *p = alice(nullptr, false);
     char name[1000] = {0};
     int logged = 0;
     for (int i = 0; i < 5000; i++) {

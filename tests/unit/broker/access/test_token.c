@@ -40,7 +40,7 @@ TEST(a_good_token_has_a_user_and_an_end)
     FOR_EACH (text, TOKENS, ARRAY_COUNT(TOKENS)) {
         char *user;
         struct token_result r = check(*text, 1500, &user);
-        if (r.wrong != NULL)
+        if (r.wrong != nullptr)
             fail_msg("%s", r.wrong);
         assert_string_equal(user, "alice");
         assert_int_equal(r.end_s, 2000);
@@ -107,7 +107,7 @@ TEST(a_set_without_a_usable_key_is_refused)
         "{\"keys\":[{\"kty\":\"EC\",\"crv\":\"P-256\",\"x\":\"AAAA\",\"y\":\"AAAA\"}]}",
     };
     FOR_EACH (wrong, WRONG, ARRAY_COUNT(WRONG))
-        if (token_keys_read(slice_from_text(*wrong)) != NULL)
+        if (token_keys_read(slice_from_text(*wrong)) != nullptr)
             fail_msg("%s is taken", *wrong);
 }
 

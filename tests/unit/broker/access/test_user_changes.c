@@ -47,7 +47,7 @@ TEST(each_user_has_his_first_error_and_the_others_are_done)
     assert_int_equal(count, ARRAY_COUNT(WANTED));
     for (int i = 0; i < count; i++) {
         assert_int_equal(c[i].err, WANTED[i]);
-        assert_true((c[i].reason == NULL) == (c[i].err == ERR_NONE));
+        assert_true((c[i].reason == nullptr) == (c[i].err == ERR_NONE));
     }
     assert_int_equal(c[0].users_count, 1);
     assert_int_equal(c[0].users[0].credential.iterations, 0);

@@ -41,13 +41,13 @@ static int64_t kept(enum txn_state state, int8_t version, int64_t cleaned, const
     map_put(&metadata.txns, MAP_KEY(t->producer_id), t);
     for (size_t i = 0; i < strlen(batches); i += 3) {
         char kind = batches[i];
-        int control = strchr("mMNsF", kind) != NULL ? BATCH_CONTROL : 0;
+        int control = strchr("mMNsF", kind) != nullptr ? BATCH_CONTROL : 0;
         struct batch_header h = {.base_offset = (int64_t)i / 3, .length = 88, .records_count = 1};
         h.attributes = (int16_t)(kind == 'p' ? 0 : BATCH_TRANSACTIONAL | control);
         h.leader_epoch = MAX(witness.own_epoch, witness.leader_epoch);
-        h.producer_id = strchr("nN", kind) != NULL ? 2 : 1;
+        h.producer_id = strchr("nN", kind) != nullptr ? 2 : 1;
         h.producer_epoch = (int16_t)(batches[i + 1] - '0');
-        h.max_timestamp = strchr("mN", kind) != NULL ? TAKEN_MS - 1 : TAKEN_MS + 1;
+        h.max_timestamp = strchr("mN", kind) != nullptr ? TAKEN_MS - 1 : TAKEN_MS + 1;
         h.max_timestamp += kind == 'F' ? 86400000 : 0;
         h.base_timestamp = kind == 's' ? batches[i + 1] - '0' : h.max_timestamp;
         h.producer_epoch = kind == 's' ? 5 : h.producer_epoch;

@@ -144,7 +144,7 @@ TEST(a_broker_that_is_starting_is_awaited_and_a_dead_one_is_not)
     assert_int_equal(kit_topic(&k, "a", 1, 3), ERR_NONE);
     assert_int_equal(KIT_FENCE(&k, 1), ERR_NONE);
     assert_int_equal(gathering_judge(kit_image(&k), 3), CLUSTER_STARTED);
-    assert_int_equal(kit_register(&k, 1, 2, -1, NULL), ERR_NONE);
+    assert_int_equal(kit_register(&k, 1, 2, -1, nullptr), ERR_NONE);
     assert_int_equal(gathering_judge(kit_image(&k), 3), CLUSTER_GATHERS);
     assert_int_equal(KIT_UNFENCE(&k, 1), ERR_NONE);
     assert_int_equal(gathering_judge(kit_image(&k), 3), CLUSTER_STARTED);
@@ -156,7 +156,7 @@ TEST(only_a_cluster_without_topics_awaits_brokers_that_never_came)
     struct kit k;
     kit_init(&k);
     kit_level(&k, LEVEL_NOW);
-    assert_int_equal(gathering_judge(NULL, 3), CLUSTER_NOBODY_SERVES);
+    assert_int_equal(gathering_judge(nullptr, 3), CLUSTER_NOBODY_SERVES);
     assert_int_equal(gathering_judge(kit_image(&k), 3), CLUSTER_NOBODY_SERVES);
     kit_brokers(&k, 2);
     assert_int_equal(gathering_judge(kit_image(&k), 3), CLUSTER_GATHERS);

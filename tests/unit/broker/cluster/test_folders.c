@@ -12,7 +12,7 @@ static char home[] = "folders-XXXXXX";
 static int setup(void **state)
 {
     (void)state;
-    return mkdtemp(home) != NULL && chdir(home) == 0 && mkdir("data", 0755) == 0 &&
+    return mkdtemp(home) != nullptr && chdir(home) == 0 && mkdir("data", 0755) == 0 &&
                    mkdir("other", 0755) == 0 && symlink("data", "link") == 0
                ? 0
                : -1;

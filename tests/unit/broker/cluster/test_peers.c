@@ -43,7 +43,7 @@ static bool answer_one(int fd, int64_t number)
         return false;
     struct wire_reader r;
     struct request_header header;
-    wire_reader_init(&r, slice_of(frame, size), NULL);
+    wire_reader_init(&r, slice_of(frame, size), nullptr);
     CHECK(request_header_decode(&r, &header) == 0 && header.api_key == API_AWAIT_IMAGE);
     if (number == 0)
         return false;
@@ -63,7 +63,7 @@ static bool answer_one(int fd, int64_t number)
 static void broker_run(void *arg)
 {
     const struct broker *b = arg;
-    int fd = accept(b->listener, NULL, NULL);
+    int fd = accept(b->listener, nullptr, nullptr);
     while (fd >= 0 && answer_one(fd, b->number))
         ;
     if (fd >= 0)
@@ -88,7 +88,7 @@ static void broker_start(struct broker *b, int64_t number)
 static void broker_stop(struct broker *b)
 {
     shutdown(b->listener, SHUT_RDWR); /* ends accept() */
-    pthread_join(b->thread, NULL);
+    pthread_join(b->thread, nullptr);
     close(b->listener);
 }
 
@@ -163,7 +163,7 @@ static bool controller_address(void *arg, int32_t node_id, char host[QUORUM_ADDR
 
 static void peers_begin(struct asked *a)
 {
-    *a = (struct asked){.img = NULL};
+    *a = (struct asked){.img = nullptr};
     assert_int_equal(net_start(&a->net, 1), 0);
     a->peers = peers_start(&(struct peers_parts){.net = &a->net,
                                                  .listener = "INTERNAL",

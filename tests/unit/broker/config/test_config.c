@@ -54,7 +54,7 @@ CONFIG_TEST(the_largest_time_can_be_added_to_a_clock_and_is_shown_as_given)
             continue;
         char text[200];
         snprintf(text, sizeof(text), "%s=9223372036854775807", config_name(key));
-        bool is_time = strstr(text, ".ms=") != NULL;
+        bool is_time = strstr(text, ".ms=") != nullptr;
         times += is_time;
         assert_int_equal(apply(c, text), 0);
         assert_int_equal(config_number(c, key), is_time ? CONFIG_MS_MAX : INT64_MAX);
@@ -126,7 +126,7 @@ CONFIG_TEST(each_unit_can_come_from_the_environment)
 {
     struct config *c = *state;
     char *environment[] = {"KAFKA_LOG_ROLL_HOURS=1", "KAFKA_HEAP_OPTS=-Xmx1g",
-                           "KAFKA_LOG_DIRS=/data ", NULL};
+                           "KAFKA_LOG_DIRS=/data ", nullptr};
     assert_int_equal(config_read_environment(c, environment), 0);
     assert_int_equal(config_apply(c), 0);
     assert_int_equal(config_number(c, CONFIG_ROLL_MS), 3600000);
@@ -294,7 +294,7 @@ CONFIG_TEST(no_secret_is_logged)
     char said[4096];
     FILE *log = tmpfile();
     int before = dup(STDERR_FILENO);
-    assert_true(log != NULL && before >= 0 && dup2(fileno(log), STDERR_FILENO) >= 0);
+    assert_true(log != nullptr && before >= 0 && dup2(fileno(log), STDERR_FILENO) >= 0);
     int rc = 0;
     for (size_t i = 0; i < ARRAY_COUNT(FILES); i++)
         rc += apply_file(c, FILES[i]);

@@ -13,7 +13,7 @@ static char home[] = "folder-names-XXXXXX";
 static int setup(void **state)
 {
     (void)state;
-    return mkdtemp(home) != NULL && chdir(home) == 0 ? 0 : -1;
+    return mkdtemp(home) != nullptr && chdir(home) == 0 ? 0 : -1;
 }
 
 static int teardown(void **state)

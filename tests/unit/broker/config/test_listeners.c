@@ -180,7 +180,7 @@ TEST(a_super_user_has_a_type_and_a_name)
 
 TEST(protection_is_refused_in_the_environment_too)
 {
-    char *environment[] = {"KAFKA_AUTHORIZER_CLASS_NAME=Mine", NULL};
+    char *environment[] = {"KAFKA_AUTHORIZER_CLASS_NAME=Mine", nullptr};
     struct config c;
     config_init(&c);
     assert_int_equal(config_set(&c, "node.id=1"), 0);

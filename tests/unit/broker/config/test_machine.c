@@ -23,7 +23,7 @@ static void file_write(const char *root, const char *name, const char *text)
 {
     char path[300];
     snprintf(path, sizeof(path), "%s/%s", root, name);
-    for (char *slash = path + strlen(root); (slash = strchr(slash + 1, '/')) != NULL;) {
+    for (char *slash = path + strlen(root); (slash = strchr(slash + 1, '/')) != nullptr;) {
         *slash = '\0';
         mkdir(path, 0700);
         *slash = '/';
@@ -40,7 +40,7 @@ static void assert_limits(int processors, int64_t memory_bytes, const char *cons
     char root[] = "/tmp/millrace-machine-XXXXXX";
     struct machine m = {16, INT64_MAX};
     assert_non_null(mkdtemp(root));
-    for (; *files != NULL; files += 2)
+    for (; *files != nullptr; files += 2)
         file_write(root, files[0], files[1]);
     machine_limit(&m, root);
     assert_int_equal(nftw(root, file_remove, 8, FTW_DEPTH | FTW_PHYS), 0);
@@ -48,7 +48,7 @@ static void assert_limits(int processors, int64_t memory_bytes, const char *cons
     assert_int_equal(m.memory_bytes, memory_bytes);
 }
 
-#define FILES(...) ((const char *const[]){__VA_ARGS__, NULL})
+#define FILES(...) ((const char *const[]){__VA_ARGS__, nullptr})
 
 TEST(a_quota_is_rounded_up_and_adds_no_processors)
 {
@@ -99,7 +99,7 @@ static void assert_fit(struct machine m, const char *setting, const int64_t want
     assert_int_equal(config_set(&c, setting), 0);
     assert_int_equal(config_apply(&c), 0);
     machine_fit(&m, &c);
-    assert_int_equal(node_network_threads(&c, NULL), wanted[0]);
+    assert_int_equal(node_network_threads(&c, nullptr), wanted[0]);
     assert_int_equal(config_number(&c, CONFIG_REQUEST_BYTES_MAX), wanted[1] * MIB);
     assert_int_equal(config_number(&c, CONFIG_CLIENT_MEMORY), wanted[2] * MIB);
     assert_int_equal(config_number(&c, CONFIG_CLEANER_BUFFER), wanted[3] * MIB);

@@ -45,7 +45,7 @@ static void set_cluster(struct kit *k, const char *name, const char *value)
 
 static void set_broker(struct kit *k, const char *node_id, const char *name, const char *value)
 {
-    struct image_config *configs = NULL;
+    struct image_config *configs = nullptr;
     int count = 0;
     configs_put(&configs, &count, slice_from_text(name), slice_from_text(value));
     image_put_resource(k->img, RESOURCE_BROKER, slice_from_text(node_id), configs, count);
@@ -114,7 +114,7 @@ KIT_TEST(a_topic_without_settings_has_those_of_no_topic)
     set_cluster(k, "log.retention.ms", "5000");
     set_cluster(k, "compression.type", "lz4");
     struct partition_config config = in_force(k), none;
-    topic_partition_config(&k->config, k->img, NULL, &none);
+    topic_partition_config(&k->config, k->img, nullptr, &none);
     assert_int_equal(none.log.retention_ms, 5000);
     assert_int_equal(none.rules.codec, CODEC_LZ4);
     assert_int_equal(config.log.retention_ms, none.log.retention_ms);

@@ -20,11 +20,11 @@ TEST(only_addresses_and_known_names_are_ours)
 
 TEST(another_port_is_another_origin)
 {
-    assert_false(guard_is_cross_site(NULL, NULL, "localhost:1"));
-    assert_false(guard_is_cross_site(NULL, "http://localhost:1", "localhost:1"));
+    assert_false(guard_is_cross_site(nullptr, nullptr, "localhost:1"));
+    assert_false(guard_is_cross_site(nullptr, "http://localhost:1", "localhost:1"));
     assert_false(guard_is_cross_site("same-origin", "https://localhost", "behind-a-proxy"));
-    assert_true(guard_is_cross_site(NULL, "http://localhost:12", "localhost:1"));
-    assert_true(guard_is_cross_site("cross-site", NULL, "localhost:1"));
+    assert_true(guard_is_cross_site(nullptr, "http://localhost:12", "localhost:1"));
+    assert_true(guard_is_cross_site("cross-site", nullptr, "localhost:1"));
     assert_true(guard_is_json("Application/JSON; charset=utf-8"));
     assert_false(guard_is_json("text/plain; application/json"));
 }

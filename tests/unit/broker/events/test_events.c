@@ -63,7 +63,7 @@ static size_t find(const char *kinds, const char *subject, int32_t partition)
                                    .limit = INT32_MAX,
                                    .from_id = INT64_MAX};
     vec_clear(&rows.list);
-    (void)events_table_find(table, &q, NULL, 0, &arena, &rows);
+    (void)events_table_find(table, &q, nullptr, 0, &arena, &rows);
     return rows.list.count;
 }
 
@@ -198,7 +198,7 @@ static void folder_returns(void *arg, const char *event, const char *fmt, va_lis
 KIT_TEST(events_outlast_a_moment_in_which_they_cannot_be_written)
 {
     struct events *e = events_new(1);
-    struct log_listener at_the_warning = {folder_returns, NULL};
+    struct log_listener at_the_warning = {folder_returns, nullptr};
     log_set_listener(&at_the_warning);
     assert_int_equal(rmdir(dir), 0);
     events_add(e, &(struct events_row){.kind = SLICE("disk")});
@@ -303,7 +303,8 @@ KIT_TEST(what_sqlite_maps_for_writing_has_all_its_blocks)
     __typeof__(&mmap) map = (__typeof__(&mmap))vfs->xGetSystemCall(vfs, "mmap");
     int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     assert_int_equal(ftruncate(fd, BYTES), 0);
-    assert_int_equal(munmap(map(NULL, BYTES, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0), BYTES), 0);
+    assert_int_equal(munmap(map(nullptr, BYTES, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0), BYTES),
+                     0);
     assert_int_equal(fstat(fd, &file), 0);
     assert_true(file.st_blocks * 512 >= BYTES);
     close(fd);
@@ -312,5 +313,5 @@ KIT_TEST(what_sqlite_maps_for_writing_has_all_its_blocks)
 int main(void)
 {
     log_set_level(LOG_LEVEL_OFF);
-    return unit_run(NULL, NULL);
+    return unit_run(nullptr, nullptr);
 }

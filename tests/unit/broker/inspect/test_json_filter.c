@@ -16,7 +16,7 @@ static void each_is(enum outcome wanted, const char *const *texts, size_t count)
     arena_init(&arena, 0);
     FOR_EACH (text, texts, count) {
         const struct json_filter *f = json_filter_read(&arena, slice_from_text(*text), &why);
-        enum outcome got = f == NULL                                                 ? REFUSED
+        enum outcome got = f == nullptr                                              ? REFUSED
                            : json_filter_matches(f, json_read(&arena, SLICE(VALUE))) ? YES
                                                                                      : NO;
         if (got != wanted)

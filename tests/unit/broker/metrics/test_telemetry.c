@@ -64,5 +64,5 @@ TEST(the_client_that_is_silent_for_longest_makes_room)
 int main(void)
 {
     log_set_level(LOG_LEVEL_OFF);
-    return unit_run(NULL, NULL);
+    return unit_run(nullptr, nullptr);
 }

@@ -59,7 +59,8 @@ static void open_run(void *arg)
     CHECK(setsockopt(l->listener, SOL_SOCKET, SO_RCVBUF, &(int){PIECE}, sizeof(int)) == 0);
     CHECK(bind(l->listener, (struct sockaddr *)&address, size) == 0 && listen(l->listener, 1) == 0);
     CHECK(getsockname(l->listener, (struct sockaddr *)&address, &size) == 0);
-    l->client = client_new(&l->net.threads[0], "127.0.0.1", ntohs(address.sin_port), NULL, "test");
+    l->client =
+        client_new(&l->net.threads[0], "127.0.0.1", ntohs(address.sin_port), nullptr, "test");
     send_run(l);
 }
 
@@ -75,7 +76,7 @@ static void line_open(struct line *l, size_t request_bytes)
     rest_init(&l->done);
     assert_int_equal(net_start(&l->net, 1), 0);
     net_call_wait(&l->net.threads[0], open_run, l);
-    l->fd = accept(l->listener, NULL, NULL);
+    l->fd = accept(l->listener, nullptr, nullptr);
 }
 
 /* Returns how the request has ended. */

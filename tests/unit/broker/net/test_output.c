@@ -25,7 +25,7 @@ static void *counted_alloc(size_t size)
 {
     largest_bytes = MAX(largest_bytes, size);
     if (refuse_from != 0 && size >= refuse_from)
-        return NULL;
+        return nullptr;
     void *p = malloc(size);
     held_bytes += malloc_usable_size(p);
     return p;
@@ -39,7 +39,7 @@ static void counted_free(void *p)
 
 static void *counted_realloc(void *p, size_t size)
 {
-    CHECK(p == NULL); /* buffers do not grow in place */
+    CHECK(p == nullptr); /* buffers do not grow in place */
     return counted_alloc(size);
 }
 
@@ -72,7 +72,7 @@ static void client_open(struct client *c)
     c->segment = memfd_create("segment", MFD_CLOEXEC);
     assert_true(c->segment >= 0);
     assert_int_equal(ftruncate(c->segment, SEGMENT_BYTES), 0);
-    output_init(&c->output, NULL);
+    output_init(&c->output, nullptr);
     wire_writer_init(&c->writer, &c->answer);
     largest_bytes = held_bytes = 0;
 }
@@ -200,5 +200,5 @@ TEST(an_answer_without_memory_is_refused_and_not_sent_without_its_end)
 int main(void)
 {
     event_set_mem_functions(counted_alloc, counted_realloc, counted_free);
-    return unit_run(NULL, NULL);
+    return unit_run(nullptr, nullptr);
 }

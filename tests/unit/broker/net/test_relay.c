@@ -38,9 +38,9 @@ static X509 *sign(const char *name, EVP_PKEY *key)
     X509_set_subject_name(c, subject);
     X509_NAME_free(subject);
     X509_set_pubkey(c, key);
-    bool first = authority == NULL;
+    bool first = authority == nullptr;
     X509_set_issuer_name(c, X509_get_subject_name(first ? c : authority));
-    X509_EXTENSION *ca = X509V3_EXT_conf_nid(NULL, NULL, NID_basic_constraints,
+    X509_EXTENSION *ca = X509V3_EXT_conf_nid(nullptr, nullptr, NID_basic_constraints,
                                              first ? "critical,CA:TRUE" : "CA:FALSE");
     X509_add_ext(c, ca, -1);
     X509_EXTENSION_free(ca);
@@ -62,9 +62,9 @@ static void certificate_write(const char *name)
     FILE *file = fopen(path, "we");
     assert_non_null(file);
     PEM_write_X509(file, c);
-    PEM_write_PrivateKey(file, key, NULL, NULL, 0, NULL, NULL);
+    PEM_write_PrivateKey(file, key, nullptr, nullptr, 0, nullptr, nullptr);
     fclose(file);
-    if (authority == NULL) {
+    if (authority == nullptr) {
         authority = c;
         authority_key = key;
         return;
@@ -189,7 +189,7 @@ static void *pour(void *arg)
         at += (size_t)write(n->here, bytes + at, LARGE - at);
     free(bytes);
     shutdown(n->here, SHUT_WR);
-    return NULL;
+    return nullptr;
 }
 
 TEST(both_learn_the_node_and_everything_arrives_before_the_end)
@@ -204,12 +204,12 @@ TEST(both_learn_the_node_and_everything_arrives_before_the_end)
     char answer[6];
     assert_int_equal(take(n.here, answer, 6), 6);
     assert_memory_equal(answer, "answer", 6);
-    assert_int_equal(pthread_create(&pouring, NULL, pour, &n), 0);
+    assert_int_equal(pthread_create(&pouring, nullptr, pour, &n), 0);
     uint8_t *bytes = mem_alloc(LARGE + 2);
     assert_int_equal(take(n.there, bytes, LARGE + 2), LARGE + 1);
     for (size_t i = 0; i < LARGE; i++)
         assert_int_equal(bytes[i + 1], (uint8_t)(i * 7 >> 3));
-    pthread_join(pouring, NULL);
+    pthread_join(pouring, nullptr);
     free(bytes);
     nodes_close(&n);
 }
@@ -250,13 +250,13 @@ TEST(only_an_open_port_on_the_network_has_a_setting_to_change)
         bool plaintext;
         const char *missed;
     } CASES[] = {
-        {"127.0.0.1", SECURITY_PLAINTEXT, false, NULL},
-        {"::1", SECURITY_PLAINTEXT, false, NULL},
-        {"localhost", SECURITY_PLAINTEXT, false, NULL},
+        {"127.0.0.1", SECURITY_PLAINTEXT, false, nullptr},
+        {"::1", SECURITY_PLAINTEXT, false, nullptr},
+        {"localhost", SECURITY_PLAINTEXT, false, nullptr},
         {"", SECURITY_PLAINTEXT, false, "listener.security.protocol.map"},
         {"10.0.0.1", SECURITY_PLAINTEXT, true, "listener.security.protocol.map"},
         {"10.0.0.1", SECURITY_SSL, true, "controller.quorum.plaintext.allowed"},
-        {"10.0.0.1", SECURITY_SSL, false, NULL},
+        {"10.0.0.1", SECURITY_SSL, false, nullptr},
     };
     FOR_EACH (one, CASES, ARRAY_COUNT(CASES)) {
         struct config c;

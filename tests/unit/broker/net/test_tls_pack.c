@@ -89,7 +89,7 @@ static const char *read_file(struct tls_pack *p, const void *bytes, size_t size,
     assert_true(fd >= 0);
     assert_int_equal(write(fd, bytes, size), (ssize_t)size);
     close(fd);
-    const char *error = tls_pack_from_file(p, path, password, NULL);
+    const char *error = tls_pack_from_file(p, path, password, nullptr);
     unlink(path);
     ERR_clear_error();
     return error;
@@ -107,7 +107,7 @@ TEST(an_old_store_is_read_or_the_way_to_convert_it_is_said)
 {
     struct tls_pack p = {0};
     const char *error = read_file(&p, OLD_STORE, sizeof(OLD_STORE), "x");
-    if (error == NULL)
+    if (error == nullptr)
         assert_whole(&p);
     else /* OpenSSL's old ciphers are not installed */
         assert_non_null(strstr(error, "openssl pkcs12 -legacy"));
@@ -118,7 +118,7 @@ TEST(an_old_store_is_read_or_the_way_to_convert_it_is_said)
 TEST(a_text_on_one_line_is_read)
 {
     struct tls_pack p = {0};
-    assert_null(tls_pack_from_text(&p, CERTIFICATE, KEY, NULL));
+    assert_null(tls_pack_from_text(&p, CERTIFICATE, KEY, nullptr));
     assert_whole(&p);
 }
 
@@ -131,10 +131,11 @@ TEST(marks_of_an_editor_in_front_do_not_count)
     for (char *at = strstr(text, "E-----") + 6; *at != '\0'; at++) /* marks keep their spaces */
         if (*at == ' ' && strncmp(at - 3, "END", 3) != 0)
             *at = '\n';
-    assert_null(read_file(&p, text, (size_t)size, NULL));
+    assert_null(read_file(&p, text, (size_t)size, nullptr));
     assert_int_equal(p.count, 1);
     tls_pack_deinit(&p);
-    assert_int_equal(read_file(&p, MARKED, sizeof(MARKED) - 1, NULL) == NULL && p.count > 0, 0);
+    assert_int_equal(read_file(&p, MARKED, sizeof(MARKED) - 1, nullptr) == nullptr && p.count > 0,
+                     0);
     tls_pack_deinit(&p);
 }
 
@@ -192,7 +193,7 @@ TEST(pem_is_read_as_people_save_and_join_it)
         add_lines(text, CERTIFICATE, form->before, form->end);
         strcat(text, form->last);
         add_lines(text, KEY, form->before, form->end);
-        assert_null(read_file(&p, text, strlen(text), NULL));
+        assert_null(read_file(&p, text, strlen(text), nullptr));
         assert_int_equal(p.count, 2);
         assert_non_null(p.key);
         assert_int_equal(X509_check_private_key(p.certificates[0], p.key), 1);

@@ -29,7 +29,7 @@ static SSL_CTX *server_context(void)
     X509_gmtime_adj(X509_getm_notAfter(c), 3600);
     X509_set_pubkey(c, key);
     assert_true(X509_sign(c, key, EVP_sha256()) > 0);
-    assert_int_equal(SSL_CTX_use_cert_and_key(context, c, key, NULL, 1), 1);
+    assert_int_equal(SSL_CTX_use_cert_and_key(context, c, key, nullptr, 1), 1);
     X509_free(c);
     EVP_PKEY_free(key);
     SSL_CTX_set_mode(context, SSL_MODE_ENABLE_PARTIAL_WRITE);
@@ -48,7 +48,7 @@ static int pair_open(void **state)
     SSL_CTX_free(server);
     SSL_CTX_free(client);
     tls_conn_serve(p->writer, false);
-    tls_conn_call(p->reader, NULL, false);
+    tls_conn_call(p->reader, nullptr, false);
     for (int i = 0; i < 3; i++)
         (void)tls_handshake(p->reader), (void)tls_handshake(p->writer);
     assert_true(tls_is_open(p->reader) && tls_is_open(p->writer));
@@ -132,7 +132,7 @@ PAIR_TEST(the_end_comes_after_the_last_bytes)
     evbuffer_add(p->out, "last", 4);
     assert_int_equal(tls_write(p->writer, p->out), 4);
     tls_conn_free(p->writer);
-    p->writer = NULL;
+    p->writer = nullptr;
     assert_int_equal(read_ahead_recv(&p->in, p->fds[1], got, sizeof(got)), 4);
     assert_true(read_ahead_any(&p->in));
     assert_int_equal(read_ahead_recv(&p->in, p->fds[1], got, sizeof(got)), 0);

@@ -54,8 +54,8 @@ static char *text_of(const char *der)
     long size;
     unsigned char *bytes = OPENSSL_hexstr2buf(der, &size);
     const unsigned char *at = bytes;
-    X509_NAME *name = d2i_X509_NAME(NULL, &at, size);
-    if (name == NULL)
+    X509_NAME *name = d2i_X509_NAME(nullptr, &at, size);
+    if (name == nullptr)
         fail_msg("%s is no name", der);
     struct buffer text = {0};
     tls_subject_text(name, &text);

@@ -33,7 +33,7 @@ static int kit_deinit(void **state)
 /* `entity` as quota_entity_encode() writes it. */
 static void set(struct kit *k, const char *entity, const char *key, const char *value)
 {
-    struct image_config *configs = NULL;
+    struct image_config *configs = nullptr;
     int count = 0;
     configs_put(&configs, &count, slice_from_text(key), slice_from_text(value));
     image_put_resource(k->img, RESOURCE_QUOTA, slice_from_text(entity), configs, count);
@@ -53,8 +53,8 @@ KIT_TEST(without_a_quota_there_is_no_limit)
     assert_true(limit_of(k, "web", QUOTA_PRODUCE).rate == 0);
     set(k, "client-id=other", "producer_byte_rate", "5");
     assert_true(limit_of(k, "web", QUOTA_PRODUCE).rate == 0);
-    assert_true(quota_limit_find(&k->client, NULL, SLICE("ANONYMOUS"), SLICE("web"), QUOTA_PRODUCE,
-                                 &k->arena)
+    assert_true(quota_limit_find(&k->client, nullptr, SLICE("ANONYMOUS"), SLICE("web"),
+                                 QUOTA_PRODUCE, &k->arena)
                     .rate == 0);
 }
 

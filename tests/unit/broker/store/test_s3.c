@@ -29,7 +29,7 @@ TEST(an_upload_has_its_checksum_in_fips_mode)
     FOR_EACH (query, QUERIES, ARRAY_COUNT(QUERIES)) {
         char header[S3_MD5_SIZE];
         int64_t bytes;
-        assert_int_equal(EVP_set_default_properties(NULL, *query), 1);
+        assert_int_equal(EVP_set_default_properties(nullptr, *query), 1);
         assert_int_equal(
             s3_body_digest(&(struct s3_request){.parts = &part, .parts_count = 1}, header, &bytes),
             0);
@@ -40,19 +40,19 @@ TEST(an_upload_has_its_checksum_in_fips_mode)
 TEST(the_bucket_is_in_the_host_name_only_for_aws_and_a_name_without_dots)
 {
     static const char *const CASES[][4] = {
-        {"s3://b", NULL, "eu-west-1", "https://b.s3.eu-west-1.amazonaws.com/"},
-        {"s3://b/p/q/", NULL, "cn-north-1", "https://b.s3.cn-north-1.amazonaws.com.cn/p/q/"},
-        {"s3://a.b/p", NULL, "us-east-1", "https://s3.us-east-1.amazonaws.com/a.b/p/"},
+        {"s3://b", nullptr, "eu-west-1", "https://b.s3.eu-west-1.amazonaws.com/"},
+        {"s3://b/p/q/", nullptr, "cn-north-1", "https://b.s3.cn-north-1.amazonaws.com.cn/p/q/"},
+        {"s3://a.b/p", nullptr, "us-east-1", "https://s3.us-east-1.amazonaws.com/a.b/p/"},
         {"s3://b/p", "https://localhost:443/", "r", "https://localhost/b/p/"},
         {"s3://b/", "http://[::1]:9000", "r", "http://[::1]:9000/b/"},
         {"s3://b", "http://[::1]", "r", "http://[::1]/b/"},
         {"s3://b", "http://localhost/b", "r", "refused"},
         {"s3://b", "http://localhost:99999", "r", "refused"},
         {"s3://b", "localhost", "r", "refused"},
-        {"s3://b/../c", NULL, "r", "refused"},
-        {"s3://b//c", NULL, "r", "refused"},
-        {"s3://b?x", NULL, "r", "refused"},
-        {"s3:///p", NULL, "r", "refused"}};
+        {"s3://b/../c", nullptr, "r", "refused"},
+        {"s3://b//c", nullptr, "r", "refused"},
+        {"s3://b?x", nullptr, "r", "refused"},
+        {"s3:///p", nullptr, "r", "refused"}};
     for (size_t i = 0; i < ARRAY_COUNT(CASES); i++)
         assert_string_equal(place(CASES[i][0], CASES[i][1], CASES[i][2]), CASES[i][3]);
 }
@@ -60,18 +60,18 @@ TEST(the_bucket_is_in_the_host_name_only_for_aws_and_a_name_without_dots)
 TEST(credentials_are_asked_for_where_the_sdks_ask)
 {
     char url[ADDRESS_SIZE];
-    address_of_sts(NULL, "eu-west-1", url);
+    address_of_sts(nullptr, "eu-west-1", url);
     assert_string_equal(url, "https://sts.eu-west-1.amazonaws.com/");
-    address_of_instance(NULL, NULL, url);
+    address_of_instance(nullptr, nullptr, url);
     assert_string_equal(url, "http://169.254.169.254/latest");
     address_of_instance("http://localhost:1/", "IPv6", url);
     assert_string_equal(url, "http://localhost:1/latest");
     assert_true(address_of_container("/v2/x", "https://localhost/", url));
     assert_string_equal(url, "http://169.254.170.2/v2/x");
-    assert_true(address_of_container(NULL, "http://[::1]:80/x", url));
-    assert_false(address_of_container(NULL, "http://127.0.0.1.example/x", url));
-    assert_false(address_of_container(NULL, "http://127.0.0.1:1@example/x", url));
-    assert_false(address_of_container(".example/x", NULL, url));
+    assert_true(address_of_container(nullptr, "http://[::1]:80/x", url));
+    assert_false(address_of_container(nullptr, "http://127.0.0.1.example/x", url));
+    assert_false(address_of_container(nullptr, "http://127.0.0.1:1@example/x", url));
+    assert_false(address_of_container(".example/x", nullptr, url));
 }
 
 static const char *endpoint_with(const char *variable, const char *value)
@@ -79,7 +79,7 @@ static const char *endpoint_with(const char *variable, const char *value)
     static char text[ADDRESS_SIZE];
     setenv(variable, value, 1);
     const char *found = profile_endpoint("s3", "AWS_ENDPOINT_URL_S3", text, sizeof(text));
-    return found != NULL ? found : "AWS";
+    return found != nullptr ? found : "AWS";
 }
 
 TEST(the_endpoint_is_the_one_that_the_sdks_take)

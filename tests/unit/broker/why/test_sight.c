@@ -19,8 +19,8 @@ static void assert_reduced(const char *partitions, const char *wanted)
     struct arena arena;
     arena_init(&arena, 0);
     assert_int_equal(visibility_reduce((struct visibility){allows, &more}, &arena, &row),
-                     wanted != NULL);
-    assert_true(wanted == NULL || slice_equals_text(row.partitions, wanted));
+                     wanted != nullptr);
+    assert_true(wanted == nullptr || slice_equals_text(row.partitions, wanted));
     arena_deinit(&arena);
 }
 
@@ -28,7 +28,7 @@ TEST(a_row_about_several_topics_names_only_the_visible_ones)
 {
     assert_reduced("a:0-2,5 top-secret:1 z:0", "a:0-2,5 z:0");
     assert_reduced("a:0 top-secre...", "a:0...");
-    assert_reduced("top-secret:1", NULL);
+    assert_reduced("top-secret:1", nullptr);
 }
 
 static bool throttle_is_told(enum acl_operation more)
@@ -43,7 +43,7 @@ static bool throttle_is_told(enum acl_operation more)
     arena_init(&arena, 0);
     why_move(&w, &topic, 0);
     struct slice said = w.reasons.items[0].sentence;
-    bool told = memmem(said.data, said.size, "throttle", strlen("throttle")) != NULL;
+    bool told = memmem(said.data, said.size, "throttle", strlen("throttle")) != nullptr;
     why_deinit(&w);
     arena_deinit(&arena);
     return told;
@@ -64,7 +64,7 @@ TEST(transactional_ids_and_producer_ids_need_their_own_rights)
                                 .resource = SLICE("topic"),
                                 .subject = SLICE("t"),
                                 .new_value = SLICE("producer=5")};
-    assert_false(visibility_reduce(visibility, NULL, &timeout));
-    assert_true(visibility_reduce(visibility, NULL, &marker));
+    assert_false(visibility_reduce(visibility, nullptr, &timeout));
+    assert_true(visibility_reduce(visibility, nullptr, &marker));
     assert_int_equal(marker.new_value.size, 0);
 }

@@ -46,7 +46,7 @@ static inline void finish_moves_of(struct kit *k, int32_t node_id, const char *b
 {
     const struct image *img = kit_image(k);
     for (int t = 0; t < img->topics_count; t++) {
-        if (but_topic != NULL && slice_equals_text(img->topics[t]->name, but_topic))
+        if (but_topic != nullptr && slice_equals_text(img->topics[t]->name, but_topic))
             continue;
         for (int32_t i = 0; i < img->topics[t]->partitions_count; i++) {
             const struct image_partition *p = &img->topics[t]->partitions[i];
@@ -73,7 +73,7 @@ static inline void finish_moves_of(struct kit *k, int32_t node_id, const char *b
 
 static inline void finish_moves_but(struct kit *k, int32_t node_id)
 {
-    finish_moves_of(k, node_id, NULL);
+    finish_moves_of(k, node_id, nullptr);
 }
 
 static inline void finish_moves(struct kit *k)

@@ -43,7 +43,7 @@ static int run_sized(struct kit *k, const struct balance_sizes *sizes)
 {
     for (int round = 1; round < 200; round++) {
         struct balance_moves moves = {0};
-        bool settled = balance_next(kit_image(k), sizes, NULL, MOVES_MAX, &moves);
+        bool settled = balance_next(kit_image(k), sizes, nullptr, MOVES_MAX, &moves);
         moves_make(k, &moves);
         if (settled)
             return round;
@@ -69,7 +69,7 @@ TEST(a_new_broker_gets_its_share_of_replicas_and_leaderships)
 {
     struct kit k;
     begin(&k, 3, 12);
-    join(&k, 4, NULL);
+    join(&k, 4, nullptr);
     run(&k);
     for (int32_t id = 1; id <= 4; id++) {
         assert_in_range(replicas_at(kit_image(&k), id, false), 17, 19);
@@ -83,7 +83,7 @@ TEST(from_three_to_six)
     struct kit k;
     begin(&k, 3, 30);
     for (int32_t id = 4; id <= 6; id++)
-        join(&k, id, NULL);
+        join(&k, id, nullptr);
     run(&k);
     for (int32_t id = 1; id <= 6; id++) {
         assert_in_range(replicas_at(kit_image(&k), id, false), 28, 32);
@@ -157,7 +157,7 @@ TEST(bytes_become_even_too)
     for (int32_t i = 0; i < 24; i++)
         size_add(&k, "a", i, i % 3 == 0 ? 10 * GB : GB, &sizes);
     assert_int_equal(bytes_at(&k, &sizes, 1), 80 * GB);
-    join(&k, 4, NULL);
+    join(&k, 4, nullptr);
     run_sized(&k, &sizes);
     for (int32_t id = 1; id <= 4; id++) {
         assert_int_equal(replicas_at(kit_image(&k), id, false), 6);
@@ -199,11 +199,11 @@ TEST(balancing_ends_while_partitions_grow)
             size_add(&k, "a", i, (int64_t)(r = r * 1664525 + 1013904223) * 8, &sizes);
             size_add(&k, "b", i, (int64_t)(r = r * 1664525 + 1013904223), &sizes);
         }
-        join(&k, 5, NULL);
+        join(&k, 5, nullptr);
         int round = 0;
         for (bool settled = false; !settled; round++) {
             struct balance_moves moves = {0};
-            settled = balance_next(kit_image(&k), &sizes, NULL, MOVES_MAX, &moves);
+            settled = balance_next(kit_image(&k), &sizes, nullptr, MOVES_MAX, &moves);
             moves_make(&k, &moves);
             FOR_EACH (s, sizes.list.items, sizes.list.count)
                 s->bytes += s->bytes * (int64_t)((r = r * 1664525 + 1013904223) >> 24) / 10000;
@@ -220,10 +220,10 @@ TEST(nothing_moves_while_a_broker_is_down)
 {
     struct kit k;
     begin(&k, 3, 12);
-    join(&k, 4, NULL);
+    join(&k, 4, nullptr);
     assert_int_equal(KIT_FENCE(&k, 2), ERR_NONE);
     struct balance_moves moves = {0};
-    assert_false(balance_next(kit_image(&k), &NO_SIZES, NULL, MOVES_MAX, &moves));
+    assert_false(balance_next(kit_image(&k), &NO_SIZES, nullptr, MOVES_MAX, &moves));
     assert_int_equal(moves.list.count, 0);
     kit_deinit(&k);
 }
@@ -233,11 +233,11 @@ TEST(a_partition_that_is_behind_waits_for_its_move)
 {
     struct kit k;
     begin(&k, 3, 4);
-    join(&k, 4, NULL);
+    join(&k, 4, nullptr);
     assert_int_equal(KIT_FENCE(&k, 2), ERR_NONE); /* leaves every ISR */
     assert_int_equal(KIT_UNFENCE(&k, 2), ERR_NONE);
     struct balance_moves moves = {0};
-    assert_false(balance_next(kit_image(&k), &NO_SIZES, NULL, MOVES_MAX, &moves));
+    assert_false(balance_next(kit_image(&k), &NO_SIZES, nullptr, MOVES_MAX, &moves));
     assert_int_equal(moves.list.count, 0);
     kit_deinit(&k);
 }
@@ -256,7 +256,7 @@ TEST(what_people_placed_by_hand_stays_until_a_broker_comes)
     for (char name[] = "d"; name[0] < 'h'; name[0]++)
         assert_int_equal(kit_topic_on(&k, name, "1", one, 1), ERR_NONE);
     assert_int_equal(look(&k, c, 1001050), 0);
-    join(&k, 4, NULL);
+    join(&k, 4, nullptr);
     assert_int_equal(look(&k, c, 1002050), 1); /* broker 4 gets its mark */
     /* Three of the five replicas on broker 1 move. The other brokers had one or none. */
     assert_int_equal(look(&k, c, 1003050), 3);
@@ -270,7 +270,7 @@ static int64_t half_filled(struct kit *k, struct controller *c)
 {
     int64_t now_ms = 1000050;
     assert_int_equal(look(k, c, now_ms), 3);
-    join(k, 4, NULL);
+    join(k, 4, nullptr);
     while (replicas_at(kit_image(k), 4, false) < 8) {
         assert_true(now_ms < 1020000);
         look(k, c, now_ms += 1000);
@@ -310,7 +310,7 @@ TEST(a_new_broker_with_a_topic_of_its_first_second_is_filled_all_the_same)
     begin(&k, 3, 12);
     struct controller *c = controller_begin(&k);
     assert_int_equal(look(&k, c, 1000050), 3);
-    join(&k, 4, NULL);
+    join(&k, 4, nullptr);
     assert_int_equal(kit_topic(&k, "early", 1, 1), ERR_NONE);
     assert_int_equal(replicas_at(kit_image(&k), 4, false), 1);
     assert_fills(&k, c, 1000050);
@@ -501,10 +501,10 @@ TEST(a_drained_broker_gives_everything_away_and_gets_nothing)
     for (int round = 0; drain_left(kit_image(&k), 4) > 0; round++) {
         assert_true(round < 50);
         struct balance_moves moves = {0};
-        assert_false(balance_next(kit_image(&k), &NO_SIZES, NULL, MOVES_MAX,
+        assert_false(balance_next(kit_image(&k), &NO_SIZES, nullptr, MOVES_MAX,
                                   &moves)); /* no balancing during a drain */
         assert_int_equal(moves.list.count, 0);
-        drain_next(kit_image(&k), NULL, MOVES_MAX, &moves);
+        drain_next(kit_image(&k), nullptr, MOVES_MAX, &moves);
         moves_make(&k, &moves);
     }
     assert_int_equal(kit_topic(&k, "c", 12, 3), ERR_NONE);
@@ -548,14 +548,14 @@ TEST(a_drained_broker_comes_back_only_when_that_was_canceled)
 {
     struct kit k;
     begin(&k, 3, 1);
-    join(&k, 4, NULL);
+    join(&k, 4, nullptr);
     want_drain(&k, 4, true);
     assert_int_equal(KIT_FENCE(&k, 4), ERR_NONE);
-    assert_int_equal(kit_register(&k, 4, 2, -1, NULL), ERR_NONE); /* not yet unregistered */
+    assert_int_equal(kit_register(&k, 4, 2, -1, nullptr), ERR_NONE); /* not yet unregistered */
     struct broker_change c = {.node_id = 4, .broker_epoch = -1};
     assert_int_equal(KIT_RUN(&k, unregister_broker, &c), ERR_NONE);
-    assert_int_equal(kit_register(&k, 4, 3, -1, NULL), ERR_BROKER_ID_NOT_REGISTERED);
+    assert_int_equal(kit_register(&k, 4, 3, -1, nullptr), ERR_BROKER_ID_NOT_REGISTERED);
     want_drain(&k, 4, false);
-    assert_int_equal(kit_register(&k, 4, 3, -1, NULL), ERR_NONE);
+    assert_int_equal(kit_register(&k, 4, 3, -1, nullptr), ERR_NONE);
     kit_deinit(&k);
 }

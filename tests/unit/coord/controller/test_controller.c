@@ -33,7 +33,7 @@ TEST(a_broker_registers_catches_up_and_is_unfenced)
     assert_int_equal(hello(&b, 1, 1, 11), ERR_NONE);
     assert_false(b.answer.fenced);
     h.cluster_id = SLICE("other");
-    struct form_cluster form = {SLICE("ours"), 1, NULL, 0, LEVEL_NOW};
+    struct form_cluster form = {SLICE("ours"), 1, nullptr, 0, LEVEL_NOW};
     KIT_RUN(&b.k, form_cluster, &form);
     assert_int_equal(say(&b, &h), ERR_INCONSISTENT_CLUSTER_ID);
     bench_deinit(&b);
@@ -363,7 +363,7 @@ static void restart(struct bench *b, int32_t node_id, int32_t life)
         struct controller_hello h =
             hello_of(node_id, life, (uint64_t)(life * 10 + node_id), &endpoint);
         const struct image_broker *former = image_find_broker(kit_image(&b->k), node_id);
-        h.broker.former_epoch = former != NULL ? former->epoch : 0;
+        h.broker.former_epoch = former != nullptr ? former->epoch : 0;
         assert_int_equal(say(b, &h), ERR_NONE);
     }
 }

@@ -96,7 +96,7 @@ TEST(a_new_broker_that_dies_while_it_is_filled_can_be_drained)
     struct kit k;
     struct controller *c = begin(&k, 3);
     int64_t now_ms = drain_looks(&k, c, 1000050);
-    join(&k, 4, NULL);
+    join(&k, 4, nullptr);
     for (int i = 0; i < 10; i++)
         look(&k, c, now_ms += 1000);
     assert_true(drain_left(kit_image(&k), 4) > 0);
@@ -122,7 +122,7 @@ TEST(the_replica_that_stays_in_place_of_a_drained_one_is_in_another_rack)
         assert_int_equal(KIT_RUN(&k, alter_reassignment, &c), ERR_NONE);
         set_broker(&k, 4, BROKER_DRAIN, SLICE("true"));
         struct balance_moves moves = {0};
-        drain_next(kit_image(&k), NULL, 10, &moves);
+        drain_next(kit_image(&k), nullptr, 10, &moves);
         assert_int_equal(moves.list.count, level >= LEVEL_WHOLE_MOVES);
         FOR_EACH (m, moves.list.items, moves.list.count)
             assert_ids(m->replicas, m->replicas_count, 3, 2);
@@ -208,7 +208,7 @@ TEST(slow_brokers_are_balanced_and_drained_onto_new_ones)
     struct controller *c = begin(&k, 3);
     int64_t now_ms = drain_looks(&k, c, 1000050);
     for (int32_t id = 1; id <= 3; id++) {
-        join(&k, 3 + id, NULL);
+        join(&k, 3 + id, nullptr);
         demotion_set(&k, id, DEMOTION_SLOW);
     }
     now_ms = drain_looks(&k, c, now_ms);
@@ -358,13 +358,13 @@ static struct controller *waiting_moves_lose_their_target(struct kit *k, int64_t
 {
     struct controller *c = begin(k, 3);
     require_three_in_sync(k);
-    join(k, 4, NULL);
+    join(k, 4, nullptr);
     assert_int_equal(KIT_FENCE(k, 3), ERR_NONE);
     set_broker(k, 2, BROKER_DRAIN, SLICE("true"));
     for (int64_t end_ms = *now_ms + 3 * (int64_t)DISKS_CHECK_MS; *now_ms < end_ms;)
         *now_ms = drain_beside_broker_3(k, c, *now_ms);
     assert_int_equal(moves_to(k, 4), 20);
-    join(k, 5, NULL);
+    join(k, 5, nullptr);
     assert_int_equal(KIT_FENCE(k, 4), ERR_NONE);
     return c;
 }
@@ -433,7 +433,7 @@ TEST(every_drain_ends_whatever_moves_it_meets)
         int32_t first = (int32_t)rng_below(&r, (uint64_t)brokers);
         int64_t now_ms = 1000050;
         for (int32_t id = 4; id <= brokers; id++)
-            join(&k, id, NULL);
+            join(&k, id, nullptr);
         for (int leaving = 0; leaving < brokers - 3; leaving++) {
             for (int steps = (int)rng_below(&r, 12); steps > 0; steps--) {
                 look(&k, c, now_ms += 1000);

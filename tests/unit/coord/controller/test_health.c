@@ -643,7 +643,7 @@ KIT_TEST(a_broker_is_not_judged_while_it_stops_or_starts)
     assert_int_equal(KIT_SHUTDOWN(&w->k, 2), ERR_NONE);
     report(w, 3); /* of its former process */
     assert_int_equal(KIT_FENCE(&w->k, 3), ERR_NONE);
-    assert_int_equal(kit_register(&w->k, 3, 2, -1, NULL), ERR_NONE);
+    assert_int_equal(kit_register(&w->k, 3, 2, -1, nullptr), ERR_NONE);
     assert_string_equal(after(w, 10000), ",,");
     assert_int_equal(KIT_UNFENCE(&w->k, 3), ERR_NONE);
     assert_string_equal(after(w, STEP_MS), ",,stuck");

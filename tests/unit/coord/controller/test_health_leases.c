@@ -74,7 +74,7 @@ KIT_TEST(the_next_process_of_a_stale_broker_gets_a_lease_at_once)
     pass(w, 4000);
     assert_true(has_no_lease(w, 3));
     w->of[3].stale = false;
-    assert_int_equal(kit_register(&w->k, 3, 2, -1, NULL), ERR_NONE);
+    assert_int_equal(kit_register(&w->k, 3, 2, -1, nullptr), ERR_NONE);
     assert_int_equal(KIT_UNFENCE(&w->k, 3), ERR_NONE);
     report(w, 3); /* before the next tick */
     assert_int_equal(w->of[3].advice.lease_age_ms, 0);

@@ -22,10 +22,10 @@ static void assert_reported(struct kit *k, const char *wanted)
 {
     struct buffer text = {0};
     struct verdict verdict = verdict_of((struct verdict_facts){.node = 1, .controller = 1});
-    report_write(kit_image(k), &verdict, NULL, 0, true, &text);
+    report_write(kit_image(k), &verdict, nullptr, 0, true, &text);
     buffer_append(&text, "", 1);
     const char *line = strstr((const char *)text.data, "balance ");
-    if (wanted == NULL)
+    if (wanted == nullptr)
         assert_null(line);
     else
         assert_non_null(strstr(line, wanted));
@@ -42,7 +42,7 @@ TEST(balancing_goes_on_without_a_broker_that_stays_away)
     struct controller *c = controller_begin(&k);
     int64_t now_ms = looks(&k, c, 1000050, 1, -1);
     assert_int_equal(KIT_FENCE(&k, 3), ERR_NONE);
-    join(&k, 4, NULL);
+    join(&k, 4, nullptr);
     now_ms = looks(&k, c, now_ms, DISKS_CHECK_MS / 1000 - 1, -1);
     assert_int_equal(replicas_at(kit_image(&k), 4, false), 0); /* broker 3 may still come back */
     assert_reported(&k, "broker 4 is getting its share");
@@ -53,7 +53,7 @@ TEST(balancing_goes_on_without_a_broker_that_stays_away)
     assert_int_equal(KIT_UNFENCE(&k, 3), ERR_NONE);
     looks(&k, c, now_ms, 2 * DISKS_CHECK_MS / 1000, -1);
     assert_in_range(replicas_at(kit_image(&k), 4, false), 8, 10);
-    assert_reported(&k, NULL);
+    assert_reported(&k, nullptr);
     controller_free(c);
     kit_deinit(&k);
 }
@@ -67,10 +67,10 @@ TEST(a_broker_where_nothing_arrives_does_not_keep_others_from_their_share)
     assert_int_equal(kit_topic(&k, "a", 30, 1), ERR_NONE);
     struct controller *c = controller_begin(&k);
     int64_t now_ms = looks(&k, c, 1000050, 1, -1);
-    join(&k, 4, NULL);
+    join(&k, 4, nullptr);
     now_ms = looks(&k, c, now_ms, 10, 4);
     assert_int_equal(replicas_at(kit_image(&k), 4, false), MOVES_MAX);
-    join(&k, 5, NULL);
+    join(&k, 5, nullptr);
     now_ms = looks(&k, c, now_ms, 10, 4);
     assert_int_equal(replicas_at(kit_image(&k), 5, false), 0); /* MOVES_MAX moves are running */
     now_ms = looks(&k, c, now_ms, 2 * DISKS_CHECK_MS / 1000, 4);
@@ -79,7 +79,7 @@ TEST(a_broker_where_nothing_arrives_does_not_keep_others_from_their_share)
     assert_reported(&k, "except for partitions that were skipped");
     looks(&k, c, now_ms, 2 * DISKS_CHECK_MS / 1000, -1); /* the disk was replaced */
     assert_in_range(replicas_at(kit_image(&k), 4, false), 5, 7);
-    assert_reported(&k, NULL);
+    assert_reported(&k, nullptr);
     controller_free(c);
     kit_deinit(&k);
 }
@@ -157,7 +157,7 @@ TEST(a_partition_that_never_catches_up_does_not_keep_others_from_moving)
     assert_int_equal(kit_topic(&k, "a", 30, 1), ERR_NONE);
     struct controller *c = controller_begin_with(&k, 1);
     begin_move(&k, "hot", 2); /* the only move that is allowed at a time */
-    join(&k, 4, NULL);
+    join(&k, 4, nullptr);
     int64_t now_ms = 1000050, size = GB;
     for (int i = 0; i < 2 * DISKS_CHECK_MS / 1000; i++) {
         sizes_of_move(&k, "hot", GB + 2 * size, size, &sizes);

@@ -21,7 +21,7 @@ static struct world *world_at_level(int level, const char *racks, int64_t rebuil
     kit_level(&w->k, level);
     for (int32_t id = 1; racks[id - 1] != '\0'; id++) {
         char rack[] = {racks[id - 1], '\0'};
-        join(&w->k, id, rack[0] != '-' ? rack : NULL);
+        join(&w->k, id, rack[0] != '-' ? rack : nullptr);
         set_broker(&w->k, id, BROKER_SETTLED, SLICE("true"));
         vec_push(&w->sizes.rooms, ((struct balance_room){id, 0, 100 * GB, 0}));
     }
@@ -82,7 +82,7 @@ static struct world *one_down(const char *racks, int64_t rebuild_after_ms)
     return w;
 }
 
-#define KIT_TEST(name) TEST_WITH(name, NULL, world_free)
+#define KIT_TEST(name) TEST_WITH(name, nullptr, world_free)
 
 KIT_TEST(lost_broker_is_emptied_after_the_time_and_filled_on_return)
 {
@@ -131,7 +131,7 @@ KIT_TEST(a_return_begins_the_wait_again_and_an_election_only_delays_it)
 KIT_TEST(broker_that_loads_its_logs_is_not_lost)
 {
     struct world *w = *state = one_down("----", LOST_MS);
-    assert_int_equal(kit_register(&w->k, 1, 2, -1, NULL), ERR_NONE);
+    assert_int_equal(kit_register(&w->k, 1, 2, -1, nullptr), ERR_NONE);
     assert_int_equal(pass(w, 2 * LOST_MS), 0);
 }
 

@@ -10,7 +10,7 @@ static bool report(struct kit *k, const char *wanted)
     struct buffer text = {0};
     bool well = report_write(kit_image(k), &verdict, MEMBERS, 2, true, &text);
     buffer_append(&text, "", 1);
-    if (strstr((const char *)text.data, wanted) == NULL)
+    if (strstr((const char *)text.data, wanted) == nullptr)
         fail_msg("\"%s\" is not in: %s", wanted, (const char *)text.data);
     buffer_deinit(&text);
     return well;
@@ -25,7 +25,7 @@ TEST(a_voter_that_never_came_is_down_and_one_that_only_votes_is_not)
     assert_false(report(&k, "voters 1 2 (down)\n"));
     set_broker(&k, 2, NODE_ONLY_VOTES, SLICE("true"));
     assert_true(report(&k, "voters 1 2 (no broker)\n"));
-    assert_int_equal(kit_register(&k, 2, 1, -1, NULL), ERR_NONE);
+    assert_int_equal(kit_register(&k, 2, 1, -1, nullptr), ERR_NONE);
     assert_false(report(&k, "voters 1 2 (down)\n"));
     assert_int_equal(KIT_UNFENCE(&k, 2), ERR_NONE);
     assert_true(report(&k, "voters 1 2\n"));

@@ -27,7 +27,7 @@ static bool may_stop(struct kit *k, int voters, int32_t node_id, const char *wan
     struct restart_facts facts = {kit_image(k), &status, members, voters, &reach, &none};
     bool may = restart_check(&facts, node_id, &text);
     buffer_append(&text, "", 1);
-    if (strstr((const char *)text.data, wanted) == NULL)
+    if (strstr((const char *)text.data, wanted) == nullptr)
         fail_msg("\"%s\" is not in: %s", wanted, (const char *)text.data);
     buffer_deinit(&text);
     return may;

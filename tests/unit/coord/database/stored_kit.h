@@ -31,10 +31,10 @@ static inline struct node *node_new(void)
     strcpy(n->dir, "stored-test-XXXXXX");
     assert_non_null(mkdtemp(n->dir));
     snprintf(path, sizeof(path), "%s/metadata.db", n->dir);
-    assert_int_equal(database_open(path, NULL, NULL, &n->database), 0);
+    assert_int_equal(database_open(path, nullptr, nullptr, &n->database), 0);
     kit_init(&n->k);
     assert_int_equal(RUN(n, form_cluster, .cluster_id = SLICE("c"), .level = LEVEL_NOW), ERR_NONE);
-    assert_int_equal(stored(n, kit_register(&n->k, 1, 1, -1, NULL)), ERR_NONE);
+    assert_int_equal(stored(n, kit_register(&n->k, 1, 1, -1, nullptr)), ERR_NONE);
     assert_int_equal(stored(n, KIT_UNFENCE(&n->k, 1)), ERR_NONE);
     return n;
 }

@@ -111,7 +111,7 @@ TEST(takes_over_a_snapshot_of_another_version)
                                   "ALTER TABLE partitions DROP COLUMN move_canceled;"
                                   "ALTER TABLE topics ADD COLUMN colour TEXT DEFAULT 'red';"
                                   "CREATE TABLE of_next_year(x);",
-                                  NULL, NULL, NULL),
+                                  nullptr, nullptr, nullptr),
                      SQLITE_OK);
     assert_int_equal(sqlite3_close(db), SQLITE_OK);
     restore(&other, snapshot_of(&n));

@@ -19,7 +19,7 @@ static void node_open(struct node *n)
     *n = (struct node){.dir = "access-test-XXXXXX"};
     assert_non_null(mkdtemp(n->dir));
     snprintf(n->path, sizeof(n->path), "%s/metadata.db", n->dir);
-    assert_int_equal(database_open(n->path, NULL, NULL, &n->database), 0);
+    assert_int_equal(database_open(n->path, nullptr, nullptr, &n->database), 0);
     kit_init(&n->k);
 }
 
@@ -135,8 +135,9 @@ TEST(a_snapshot_without_these_tables_has_no_users)
     node_open(&other);
     RUN(&n, form_cluster, &(struct form_cluster){.cluster_id = SLICE("c")});
     assert_int_equal(sqlite3_open(n.path, &db), SQLITE_OK);
-    assert_int_equal(sqlite3_exec(db, "DROP TABLE users; DROP TABLE acls", NULL, NULL, NULL),
-                     SQLITE_OK);
+    assert_int_equal(
+        sqlite3_exec(db, "DROP TABLE users; DROP TABLE acls", nullptr, nullptr, nullptr),
+        SQLITE_OK);
     assert_int_equal(sqlite3_close(db), SQLITE_OK);
     fill(&other);
     move(&n, &other);

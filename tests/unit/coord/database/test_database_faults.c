@@ -20,7 +20,7 @@ static ssize_t full_pwrite(int fd, const void *data, size_t size, off_t position
  * called `until` times. */
 static void disk_fills(int until, int err, size_t size)
 {
-    sqlite3_vfs *vfs = sqlite3_vfs_find(NULL);
+    sqlite3_vfs *vfs = sqlite3_vfs_find(nullptr);
     full_calls = 0;
     full_until = until;
     full_errno = err;
@@ -43,7 +43,7 @@ static ssize_t failing_pread(int fd, void *data, size_t size, off_t position)
 /* Makes one of SQLite's next page reads fail. `count` says which: 1 is the next one. */
 static void read_fails(int count)
 {
-    sqlite3_vfs *vfs = sqlite3_vfs_find(NULL);
+    sqlite3_vfs *vfs = sqlite3_vfs_find(nullptr);
     reads_until_error = count;
     (void)vfs->xSetSystemCall(vfs, "pread", (sqlite3_syscall_ptr)failing_pread);
     (void)vfs->xSetSystemCall(vfs, "pread64", (sqlite3_syscall_ptr)failing_pread);

@@ -139,7 +139,7 @@ KIT_TEST(references_follow_a_version_that_is_set_aside)
     assert_int_equal(RUN(n, drop_schema, seen(n, "s"), 1, false), ERR_NONE);
     const struct image *img = kit_image(&n->k);
     const struct schema_reference *r =
-        schemas_references(img, schemas_find(img, SLICE(".c"), 1), NULL);
+        schemas_references(img, schemas_find(img, SLICE(".c"), 1), nullptr);
     assert_true(slice_equals_text(r->given_subject, ":.:__stray.s"));
     assert_int_equal(RUN(n, delete_schemas, seen(n, "__stray.s"), 1, true), SCHEMAS_CHANGED);
 }

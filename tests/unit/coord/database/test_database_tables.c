@@ -88,7 +88,7 @@ static struct buffer content(struct node *n, const char *names)
 static bool mentions(struct node *n, const char *names, const char *text)
 {
     struct buffer all = content(n, names);
-    bool found = all.size > 0 && memmem(all.data, all.size, text, strlen(text)) != NULL;
+    bool found = all.size > 0 && memmem(all.data, all.size, text, strlen(text)) != nullptr;
     buffer_deinit(&all);
     return found;
 }
@@ -181,7 +181,7 @@ TEST_WITH(a_repeated_add_to_a_transaction_changes_nothing, set_up, tear_down)
 static void begin_move_back(struct node *n)
 {
     for (int32_t id = 2; id <= 3; id++) {
-        assert_int_equal(stored(n, kit_register(&n->k, id, 1, -1, NULL)), ERR_NONE);
+        assert_int_equal(stored(n, kit_register(&n->k, id, 1, -1, nullptr)), ERR_NONE);
         assert_int_equal(stored(n, KIT_UNFENCE(&n->k, id)), ERR_NONE);
     }
     assert_int_equal(stored(n, kit_topic_on(&n->k, "t", "1", IDS(1), 1)), ERR_NONE);
@@ -190,7 +190,7 @@ static void begin_move_back(struct node *n)
     assert_int_equal(stored(n, KIT_FENCE(&n->k, 1)), ERR_NONE);
     assert_int_equal(stored(n, KIT_UNFENCE(&n->k, 1)), ERR_NONE);
     assert_int_equal(stored(n, kit_isr(&n->k, "t", IDS(1, 2), 2)), ERR_NONE);
-    OK(alter_reassignment, SLICE("t"), 0, NULL, -1, true);
+    OK(alter_reassignment, SLICE("t"), 0, nullptr, -1, true);
 }
 
 TEST_WITH(a_move_back_is_loaded_again_as_one, set_up, tear_down)
@@ -211,9 +211,9 @@ static bool restored_as_canceled(const char *sql, size_t brokers_count, int32_t 
     begin_move_back(n);
     snprintf(path, sizeof(path), "%s/point.db", n->dir);
     snprintf(copy, sizeof(copy), "VACUUM INTO '%s'", path);
-    assert_int_equal(sqlite3_exec(n->database->db, copy, NULL, NULL, NULL), SQLITE_OK);
+    assert_int_equal(sqlite3_exec(n->database->db, copy, nullptr, nullptr, nullptr), SQLITE_OK);
     assert_int_equal(sqlite3_open(path, &db), SQLITE_OK);
-    assert_int_equal(sqlite3_exec(db, sql, NULL, NULL, NULL), SQLITE_OK);
+    assert_int_equal(sqlite3_exec(db, sql, nullptr, nullptr, nullptr), SQLITE_OK);
     assert_int_equal(sqlite3_close(db), SQLITE_OK);
 
     assert_int_equal(point_file_read(path, false, &file), 0);
@@ -280,5 +280,5 @@ TEST_WITH(only_an_undelete_that_succeeds_begins_retention_anew, set_up, tear_dow
         ERR_UNKNOWN_TOPIC_ID);
     const struct image *img = kit_image(&n->k);
     const struct image_topic *topic = image_find_topic(img, SLICE("t"));
-    assert_int_equal(topic_config_number(img, topic, "retention.from.ms", NULL), 7);
+    assert_int_equal(topic_config_number(img, topic, "retention.from.ms", nullptr), 7);
 }

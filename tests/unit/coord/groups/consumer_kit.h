@@ -192,7 +192,7 @@ static inline void ck_persisted(struct consumer_kit *k)
 static inline int32_t ck_words(const char *text, struct slice *out)
 {
     int32_t count = 0;
-    while (text != NULL && *text != '\0') {
+    while (text != nullptr && *text != '\0') {
         size_t size = strcspn(text, " ");
         out[count++] = slice_of(text, size);
         text += size + (text[size] == ' ');
@@ -269,7 +269,7 @@ static inline struct ck_answer *ck_join_again(struct consumer_kit *k, int i)
                                     .regex = slice_from_text(m->regex),
                                     .assignor = slice_from_text(m->assignor),
                                     .has_owned = true};
-    in.topics_count = m->topics != NULL ? ck_words(m->topics, words) : -1;
+    in.topics_count = m->topics != nullptr ? ck_words(m->topics, words) : -1;
     in.topics = words;
     struct ck_answer *a = ck_send(k, &in);
     ck_obey(m, a);
@@ -321,7 +321,7 @@ static inline void ck_settle(struct consumer_kit *k, int count)
     for (int round = 0; round < 8; round++)
         for (int i = 0; i < count; i++)
             if (k->members[i].id[0] != '\0' &&
-                group_consumer_find(&k->g, slice_from_text(k->members[i].id)) != NULL)
+                group_consumer_find(&k->g, slice_from_text(k->members[i].id)) != nullptr)
                 ck_beat(k, i);
     assert_string_equal(group_consumer_state_name(&k->g), "Stable");
 }

@@ -168,7 +168,7 @@ static inline int kit_sync_instance(struct group_kit *k, const char *id, const c
 {
     struct group_assignment list[16];
     int count = 0;
-    for (const char *at = assignments; at != NULL && *at != '\0';) {
+    for (const char *at = assignments; at != nullptr && *at != '\0';) {
         size_t size = strcspn(at, " ");
         size_t name = strcspn(at, "=");
         list[count++] =
@@ -192,7 +192,7 @@ static inline int kit_sync_instance(struct group_kit *k, const char *id, const c
 static inline int kit_sync(struct group_kit *k, const char *id, int32_t generation,
                            const char *assignments)
 {
-    return kit_sync_instance(k, id, NULL, generation, assignments);
+    return kit_sync_instance(k, id, nullptr, generation, assignments);
 }
 
 static inline enum error_code kit_beat(struct group_kit *k, const char *id, int32_t generation)
@@ -248,7 +248,7 @@ static inline void kit_stable(struct group_kit *k, char ids[][64], int count)
     }
     kit_sync(k, ids[0], k->g.generation, assignments);
     for (int i = 1; i < count; i++)
-        kit_sync(k, ids[i], k->g.generation, NULL);
+        kit_sync(k, ids[i], k->g.generation, nullptr);
     assert_int_equal(k->g.state, GROUP_STABLE);
     assert_int_equal(k->g.members_count, count);
 }

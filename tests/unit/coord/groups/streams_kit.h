@@ -234,12 +234,12 @@ static inline enum error_code sk_send(struct streams_kit *k, int i, int32_t epoc
     in.warmup_tasks_count = 0;
     in.shutdown_application = m->stops;
     in.task_offsets = m->offset;
-    in.task_offsets_count = m->offset != NULL ? 1 : -1;
+    in.task_offsets_count = m->offset != nullptr ? 1 : -1;
     if (epoch == 0) {
         in.rebalance_timeout_ms = SK_REBALANCE_MS;
         in.topology = &k->topology;
         in.process_id = slice_from_text(m->process);
-        in.user_endpoint = m->port != 0 ? &endpoint : NULL;
+        in.user_endpoint = m->port != 0 ? &endpoint : nullptr;
     }
     assert_int_equal(streams_request_check(&in, &k->arena, &message), ERR_NONE);
     streams_group_heartbeat_response_init(&k->out);
@@ -249,7 +249,7 @@ static inline enum error_code sk_send(struct streams_kit *k, int i, int32_t epoc
     group_effects_init(&fx);
     struct consumer_event event = sk_event(k);
     streams_group_heartbeat(&k->g, &k->beat, &event, &fx);
-    k->beat.in = NULL;
+    k->beat.in = nullptr;
     assert_false(k->out.error_code != ERR_NONE && fx.changed);
     sk_write(k, &fx);
     if (k->out.error_code == ERR_NONE && epoch >= 0 && !m->deaf)
@@ -282,7 +282,7 @@ static inline void sk_check(const struct streams_kit *k)
                 for (enum task_role role = TASK_ACTIVE; role <= TASK_STANDBY; role++) {
                     const struct set_partition *other = partition_set_find(
                         &b->has, task_key(role, task_subtopology(task)), task->index);
-                    if (other != NULL && other != task)
+                    if (other != nullptr && other != task)
                         assert_true(!near &&
                                     (role == TASK_STANDBY || task_role(task) == TASK_STANDBY));
                 }

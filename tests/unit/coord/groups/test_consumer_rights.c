@@ -39,9 +39,9 @@ static struct consumer_kit *two_members(void)
     k->members[0].regex = k->members[1].regex = "logs-.*";
     k->members[0].principal = "User:one";
     k->members[1].principal = "User:two";
-    ck_join(k, 0, NULL);
+    ck_join(k, 0, nullptr);
     assert_int_equal(k->members[0].has.count, 2);
-    ck_join(k, 1, NULL);
+    ck_join(k, 1, nullptr);
     ck_settle(k, 2);
     return k;
 }
@@ -103,7 +103,7 @@ TEST(a_new_coordinator_knows_the_members_rights)
     ck_leave(k, 1, CONSUMER_EPOCH_LEAVE);
     ck_settle(k, 2);
     assert_int_equal(k->members[0].has.count, 2);
-    ck_join(k, 1, NULL);
+    ck_join(k, 1, nullptr);
     allow(k, "logs-b", "User:one", "*");
     ck_settle(k, 2);
     assert_true(has_of(k, 0, "logs-b") > 0);
@@ -122,8 +122,8 @@ TEST(a_right_may_be_for_one_host)
     k->members[2] = k->members[3] = (struct ck_member){.regex = "logs-c", .principal = "User:two"};
     k->members[2].host = "/10.0.0.1";
     k->members[3].host = "/10.0.0.2";
-    ck_join(k, 2, NULL);
-    ck_join(k, 3, NULL);
+    ck_join(k, 2, nullptr);
+    ck_join(k, 3, nullptr);
     ck_settle(k, 4);
     assert_int_equal(k->members[2].has.count, 0);
     assert_int_equal(k->members[3].has.count, 1);
@@ -138,7 +138,7 @@ TEST(a_right_may_be_for_one_host)
 TEST(a_member_can_become_a_client_with_other_rights)
 {
     struct consumer_kit *k = two_members();
-    k->members[0].principal = NULL; /* it may do everything now */
+    k->members[0].principal = nullptr; /* it may do everything now */
     ck_settle(k, 2);
     assert_int_equal(has_of(k, 0, "logs-c"), 1);
     k->members[0].principal = "User:nobody";

@@ -309,7 +309,7 @@ TEST(a_member_with_an_expression_follows_the_topics_that_match)
     ck_topic(k, "logs-a", 2);
     ck_topic(k, "other", 2);
     k->members[0].regex = "logs-.*";
-    ck_join(k, 0, NULL);
+    ck_join(k, 0, nullptr);
     assert_int_equal(k->members[0].has.count, 2);
     ck_topic(k, "logs-b", 3);
     ck_beat(k, 0); /* the next heartbeat assigns the new topic */
@@ -335,7 +335,7 @@ TEST(a_wrong_expression_is_refused_and_changes_nothing)
     struct consumer_kit *k = ck_new(1);
     ck_topic(k, "a", 2);
     k->members[0].regex = "a(";
-    assert_int_equal(ck_join(k, 0, NULL)->err, ERR_INVALID_REGULAR_EXPRESSION);
+    assert_int_equal(ck_join(k, 0, nullptr)->err, ERR_INVALID_REGULAR_EXPRESSION);
     assert_int_equal(k->g.members_count, 0);
     assert_int_equal(k->g.epoch, 0);
     k->members[0].regex = "(?=a)a";
@@ -353,7 +353,7 @@ TEST(a_new_coordinator_matches_expressions_anew_without_a_new_epoch)
     int64_t time_ms;
     ck_topic(k, "logs-a", 2);
     k->members[0].regex = "logs-.*";
-    ck_join(k, 0, NULL);
+    ck_join(k, 0, nullptr);
     struct consumer_config config = k->g.config;
     group_consumer_encode(&k->g, 1, &blob);
     group_consumer_deinit(&k->g);
@@ -578,7 +578,7 @@ static void act(struct consumer_kit *k, int i, uint64_t *seed)
 {
     static const char *const TOPICS[] = {"a", "b", "a b", "a b c"};
     struct ck_member *m = &k->members[i];
-    bool in = m->id[0] != '\0' && group_consumer_find(&k->g, slice_from_text(m->id)) != NULL;
+    bool in = m->id[0] != '\0' && group_consumer_find(&k->g, slice_from_text(m->id)) != nullptr;
     uint32_t what = draw(seed, 20);
     if (!in || what == 0) {
         m->keeps = false;

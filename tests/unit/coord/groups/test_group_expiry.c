@@ -25,7 +25,7 @@ static void subscribed(struct group_kit *k, const char *type, struct slice metad
     group_classic_join(&k->g, &in, k->now_ms, &fx);
     kit_take(k, &fx);
     strcpy(id, kit_last(k)->member_id);
-    kit_sync(k, id, 1, NULL);
+    kit_sync(k, id, 1, nullptr);
     assert_int_equal(k->g.state, GROUP_STABLE);
 }
 
@@ -97,9 +97,9 @@ TEST(c54_the_clock_of_an_empty_group_starts_when_the_last_member_left)
 
 TEST(simple_consumers_are_judged_by_the_commit)
 {
-    assert_false(expired(NULL, "a", 0, OLD_MS + RETENTION_MS - 1));
-    assert_true(expired(NULL, "a", 0, OLD_MS + RETENTION_MS));
+    assert_false(expired(nullptr, "a", 0, OLD_MS + RETENTION_MS - 1));
+    assert_true(expired(nullptr, "a", 0, OLD_MS + RETENTION_MS));
     struct group_offset_age asked = {SLICE("a"), OLD_MS, OLD_MS + 10};
-    assert_true(group_offset_expired(NULL, 0, &asked, OLD_MS + 10, RETENTION_MS));
-    assert_false(group_offset_expired(NULL, 0, &asked, OLD_MS + 9, RETENTION_MS));
+    assert_true(group_offset_expired(nullptr, 0, &asked, OLD_MS + 10, RETENTION_MS));
+    assert_false(group_offset_expired(nullptr, 0, &asked, OLD_MS + 9, RETENTION_MS));
 }

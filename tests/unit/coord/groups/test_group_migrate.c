@@ -142,8 +142,8 @@ static enum error_code join_version(struct migrate_kit *k, int i, bool asks_twic
                             .session_timeout_ms = 10000,
                             .rebalance_timeout_ms = 30000,
                             .protocol_type = SLICE("consumer"),
-                            .protocols = protocols + (c->preferred == NULL),
-                            .protocols_count = c->preferred == NULL ? 1 : 2,
+                            .protocols = protocols + (c->preferred == nullptr),
+                            .protocols_count = c->preferred == nullptr ? 1 : 2,
                             .unique = {{(uint8_t)(100 + i)}},
                             .needs_known_id = asks_twice};
     struct group_effects fx;
@@ -229,7 +229,7 @@ static void two_classic(struct migrate_kit *k)
     }
     int leader = slice_equal(k->classic.leader, slice_from_text(k->clients[0].id)) ? 0 : 1;
     assert_int_equal(sync(k, leader, list, 2), ERR_NONE);
-    assert_int_equal(sync(k, 1 - leader, NULL, 0), ERR_NONE);
+    assert_int_equal(sync(k, 1 - leader, nullptr, 0), ERR_NONE);
     assert_int_equal(k->clients[0].has.count, 3);
     assert_int_equal(k->clients[1].has.count, 3);
     buffer_deinit(&bytes[0]);
@@ -276,7 +276,7 @@ static void rounds(struct migrate_kit *k)
                 c->has.count = 0;
                 assert_int_equal(join(k, i), ERR_NONE);
             }
-            if (c->in_sync && sync(k, i, NULL, 0) == ERR_REBALANCE_IN_PROGRESS)
+            if (c->in_sync && sync(k, i, nullptr, 0) == ERR_REBALANCE_IN_PROGRESS)
                 join(k, i);
             ck_check(k->c);
         }
@@ -292,7 +292,7 @@ TEST(classic_members_keep_what_they_have_until_they_are_told)
     assert_int_equal(upgrade(k), 0);
     assert_int_equal(k->c->g.epoch, generation);
     assert_int_equal(k->c->g.members_count, 2);
-    assert_int_equal(sync(k, 0, NULL, 0), ERR_NONE);
+    assert_int_equal(sync(k, 0, nullptr, 0), ERR_NONE);
     assert_int_equal(k->clients[0].has.count, 3);
     struct ck_answer *a = ck_join(k->c, 0, "a");
     assert_int_equal(a->err, ERR_NONE);
@@ -354,9 +354,9 @@ TEST(a_sync_may_name_the_protocol_that_the_classic_group_chose)
     two_classic(k);
     assert_string_equal(k->clients[0].protocol, "range");
     assert_int_equal(upgrade(k), 0);
-    assert_int_equal(sync(k, 0, NULL, 0), ERR_NONE);
+    assert_int_equal(sync(k, 0, nullptr, 0), ERR_NONE);
     strcpy(k->clients[0].protocol, "unlisted");
-    assert_int_equal(sync(k, 0, NULL, 0), ERR_INCONSISTENT_GROUP_PROTOCOL);
+    assert_int_equal(sync(k, 0, nullptr, 0), ERR_INCONSISTENT_GROUP_PROTOCOL);
     mk_free(k);
 }
 
@@ -371,7 +371,7 @@ TEST(a_sync_may_name_the_protocol_that_the_consumer_group_chose)
     assert_string_equal(k->clients[0].protocol, "sticky");
     ck_leave(k->c, 0, CONSUMER_EPOCH_LEAVE);
     downgrade(k);
-    assert_int_equal(sync(k, 0, NULL, 0), ERR_REBALANCE_IN_PROGRESS);
+    assert_int_equal(sync(k, 0, nullptr, 0), ERR_REBALANCE_IN_PROGRESS);
     mk_free(k);
 }
 
@@ -397,7 +397,7 @@ TEST(classic_members_alone_get_new_partitions)
     two_classic(k);
     assert_int_equal(upgrade(k), 0);
     for (int i = 0; i < 2; i++)
-        assert_true(join(k, i) == ERR_NONE && sync(k, i, NULL, 0) == ERR_NONE);
+        assert_true(join(k, i) == ERR_NONE && sync(k, i, nullptr, 0) == ERR_NONE);
     assert_int_equal(beat(k, 0), ERR_NONE);
     struct create_partitions more = {.topic = SLICE("a"), .count = 8, .assignments_count = -1};
     assert_int_equal(KIT_RUN(&k->c->kit, create_partitions, &more), ERR_NONE);
@@ -445,7 +445,7 @@ TEST(classic_members_are_checked_as_ever)
     struct classic_client *c = &k->clients[0];
     c->generation += 5;
     assert_int_equal(beat(k, 0), ERR_ILLEGAL_GENERATION);
-    assert_int_equal(sync(k, 0, NULL, 0), ERR_ILLEGAL_GENERATION);
+    assert_int_equal(sync(k, 0, nullptr, 0), ERR_ILLEGAL_GENERATION);
     c->generation -= 5;
     strcpy(k->clients[2].id, "nobody");
     assert_int_equal(beat(k, 2), ERR_UNKNOWN_MEMBER_ID);
@@ -483,7 +483,7 @@ TEST(an_older_generation_commits_only_what_the_member_had_then_and_still_has)
     ck_join(k->c, 0, "a");
     rounds(k);
     for (p.index = 0; p.index < 6; p.index++) {
-        bool has = partition_set_find(&k->clients[0].has, p.topic, p.index) != NULL;
+        bool has = partition_set_find(&k->clients[0].has, p.topic, p.index) != nullptr;
         assert_int_equal(group_consumer_check_commit(&k->c->g, &commit),
                          has ? ERR_NONE : ERR_ILLEGAL_GENERATION);
     }
@@ -524,7 +524,7 @@ TEST(a_classic_member_that_heartbeats_as_a_consumer_is_classic_no_more)
     assert_int_equal(ck_join(k->c, 0, "a")->err, ERR_NONE);
     assert_int_equal(k->c->g.members_count, 2);
     k->clients[0].generation = k->c->members[0].epoch;
-    assert_int_equal(sync(k, 0, NULL, 0), ERR_UNKNOWN_MEMBER_ID);
+    assert_int_equal(sync(k, 0, nullptr, 0), ERR_UNKNOWN_MEMBER_ID);
     assert_int_equal(beat(k, 0), ERR_UNKNOWN_MEMBER_ID);
     ck_leave(k->c, 0, -1);
     assert_true(group_consumer_is_classic_only(&k->c->g));

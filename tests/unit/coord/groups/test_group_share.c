@@ -28,8 +28,8 @@ static int world_new(void **state)
     kit_level(&w->kit, LEVEL_NOW);
     kit_brokers(&w->kit, 1);
     group_share_init(&w->g);
-    w->e = (struct group_share_event){GROUP,   NULL, 1000000,     SESSION_MS,
-                                      BEAT_MS, 0,    MEMBERS_MAX, false};
+    w->e = (struct group_share_event){GROUP,   nullptr, 1000000,     SESSION_MS,
+                                      BEAT_MS, 0,       MEMBERS_MAX, false};
     return 0;
 }
 
@@ -101,7 +101,7 @@ static enum error_code beat_as(struct world *w, int member, int32_t epoch, const
 
 static void beat(struct world *w, int member)
 {
-    assert_int_equal(beat_as(w, member, w->epochs[member], NULL), ERR_NONE);
+    assert_int_equal(beat_as(w, member, w->epochs[member], nullptr), ERR_NONE);
 }
 
 static void settle(struct world *w)
@@ -139,9 +139,9 @@ KIT_TEST(added_partitions_begin_at_zero_and_deleted_topics_go)
     assert_int_equal(kit_topic(&w->kit, "a", 1, 1), ERR_NONE);
     assert_int_equal(beat_as(w, 0, 0, "a"), ERR_NONE);
     settle(w);
-    assert_int_equal(
-        KIT_RUN(&w->kit, create_partitions, &(struct create_partitions){SLICE("a"), 2, NULL, -1}),
-        ERR_NONE);
+    assert_int_equal(KIT_RUN(&w->kit, create_partitions,
+                             &(struct create_partitions){SLICE("a"), 2, nullptr, -1}),
+                     ERR_NONE);
     settle(w);
     assert_int_equal(w->has[0].count, 2);
     assert_int_equal(row(w, "a", 0)->start_offset, SHARE_START_UNSET);
@@ -195,11 +195,11 @@ KIT_TEST(wrong_epochs_are_fenced_and_a_lost_answer_is_repeated)
     int32_t before = w->epochs[0];
     beat(w, 0);
     vec_clear(&w->has[0]);
-    assert_int_equal(beat_as(w, 0, before, NULL), ERR_NONE);
+    assert_int_equal(beat_as(w, 0, before, nullptr), ERR_NONE);
     assert_int_equal(w->has[0].count, 2);
-    assert_int_equal(beat_as(w, 0, w->epochs[0] + 1, NULL), ERR_FENCED_MEMBER_EPOCH);
-    assert_int_equal(beat_as(w, 1, 1, NULL), ERR_UNKNOWN_MEMBER_ID);
-    assert_int_equal(beat_as(w, 1, -1, NULL), ERR_UNKNOWN_MEMBER_ID);
+    assert_int_equal(beat_as(w, 0, w->epochs[0] + 1, nullptr), ERR_FENCED_MEMBER_EPOCH);
+    assert_int_equal(beat_as(w, 1, 1, nullptr), ERR_UNKNOWN_MEMBER_ID);
+    assert_int_equal(beat_as(w, 1, -1, nullptr), ERR_UNKNOWN_MEMBER_ID);
     assert_int_equal(beat_as(w, 1, 0, "a"), ERR_GROUP_MAX_SIZE_REACHED);
     assert_false(w->changed);
     assert_int_equal(beat_as(w, 0, 0, "a"), ERR_NONE);
@@ -236,7 +236,7 @@ static size_t spread_check(struct world *w, size_t partitions, const struct part
         most = MAX(most, w->has[i].count);
         FOR_EACH (p, w->has[i].items, w->has[i].count) {
             holders[p->index]++;
-            moved += partition_set_find(&before[i], p->topic, p->index) == NULL;
+            moved += partition_set_find(&before[i], p->topic, p->index) == nullptr;
         }
     }
     assert_true(least >= 1 && most - least <= 1);

@@ -14,7 +14,7 @@ static void static_pair(struct group_kit *k, char ids[2][64])
     strcpy(ids[1], k->answers[second].member_id);
     snprintf(assignments, sizeof(assignments), "%s=one %s=two", ids[0], ids[1]);
     kit_sync_instance(k, ids[0], "s", 2, assignments);
-    kit_sync(k, ids[1], 2, NULL);
+    kit_sync(k, ids[1], 2, nullptr);
     assert_int_equal(k->g.state, GROUP_STABLE);
 }
 
@@ -38,7 +38,7 @@ TEST(c51_a_static_member_comes_back_without_a_rebalance)
     assert_true(kit_last(k)->skip_assignment); /* it leads, but does not assign again */
     assert_true(kit_last(k)->members[0] != '\0');
     assert_int_equal(k->g.state, GROUP_STABLE);
-    kit_sync_instance(k, back, "s", 2, NULL);
+    kit_sync_instance(k, back, "s", 2, nullptr);
     assert_string_equal(kit_last(k)->assignment, "one");
     assert_int_equal(kit_beat(k, ids[1], 2), ERR_NONE);
     group_kit_free(k);
@@ -76,7 +76,7 @@ TEST(who_was_replaced_is_fenced)
     static_pair(k, ids);
     KIT_JOIN(k, .instance = "s", .version = 9);
     assert_int_equal(beat_static(k, ids[0], "s"), ERR_FENCED_INSTANCE_ID);
-    assert_int_equal(k->answers[kit_sync_instance(k, ids[0], "s", 2, NULL)].err,
+    assert_int_equal(k->answers[kit_sync_instance(k, ids[0], "s", 2, nullptr)].err,
                      ERR_FENCED_INSTANCE_ID);
     KIT_JOIN(k, .id = ids[0], .instance = "s", .version = 9);
     assert_int_equal(kit_last(k)->err, ERR_FENCED_INSTANCE_ID);
@@ -108,7 +108,7 @@ TEST(another_protocol_of_a_static_member_makes_the_group_rebalance)
     KIT_JOIN(k, .instance = "s", .version = 9, .protocols = "range sticky");
     char id[64];
     strcpy(id, kit_last(k)->member_id);
-    kit_sync_instance(k, id, "s", 1, NULL);
+    kit_sync_instance(k, id, "s", 1, nullptr);
     KIT_JOIN(k, .instance = "s", .version = 9, .protocols = "sticky range");
     assert_int_equal(kit_last(k)->err, ERR_NONE);
     assert_int_equal(kit_last(k)->generation, 2);
@@ -168,7 +168,7 @@ TEST(a_group_goes_on_where_its_coordinator_left_it)
     assert_int_equal(next->g.state, GROUP_STABLE);
     assert_int_equal(kit_beat(next, ids[1], 2), ERR_NONE);
     assert_int_equal(beat_static(next, ids[0], "s"), ERR_NONE);
-    assert_string_equal(next->answers[kit_sync(next, ids[1], 2, NULL)].assignment, "two");
+    assert_string_equal(next->answers[kit_sync(next, ids[1], 2, nullptr)].assignment, "two");
     KIT_JOIN(next, .id = ids[1]); /* a follower rejoins without a rebalance */
     assert_int_equal(kit_last(next)->generation, 2);
     assert_string_equal(kit_last(next)->leader, ids[0]);
@@ -268,7 +268,7 @@ struct random_member {
 static void random_join(struct group_kit *k, struct rng *r, struct random_member *m)
 {
     m->join = KIT_JOIN(
-        k, .id = m->id[0] ? m->id : NULL, .instance = m->instance[0] ? m->instance : NULL,
+        k, .id = m->id[0] ? m->id : nullptr, .instance = m->instance[0] ? m->instance : nullptr,
         .metadata = rng_below(r, 4) == 0 ? "other" : "m",
         .rebalance_ms = 1000 + (int)rng_below(r, 20000), .version = rng_below(r, 2) ? 3 : 9);
 }
@@ -300,8 +300,8 @@ static void random_step(struct group_kit *k, struct rng *r, struct random_member
     case 1:
     case 2:
         snprintf(assignment, sizeof(assignment), "%s=x", m->id);
-        m->sync = kit_sync_instance(k, m->id, m->instance[0] ? m->instance : NULL, m->generation,
-                                    m->leads ? assignment : NULL);
+        m->sync = kit_sync_instance(k, m->id, m->instance[0] ? m->instance : nullptr, m->generation,
+                                    m->leads ? assignment : nullptr);
         break;
     case 3:
         (void)!kit_beat(k, m->id, m->generation);

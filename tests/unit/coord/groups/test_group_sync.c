@@ -17,7 +17,7 @@ TEST(an_assignment_is_told_only_once_it_is_durable)
     assert_string_equal(k->answers[sync].assignment, "all");
     assert_int_equal(k->g.state, GROUP_STABLE);
     /* A repeated SyncGroup gets the same assignment. */
-    assert_string_equal(k->answers[kit_sync(k, leader, 1, NULL)].assignment, "all");
+    assert_string_equal(k->answers[kit_sync(k, leader, 1, nullptr)].assignment, "all");
     group_kit_free(k);
 }
 
@@ -28,7 +28,7 @@ TEST(a_write_that_fails_makes_the_group_begin_anew)
     KIT_JOIN(k, .version = 3);
     strcpy(leader, kit_last(k)->member_id);
     k->writes_held = true;
-    int sync = kit_sync(k, leader, 1, NULL);
+    int sync = kit_sync(k, leader, 1, nullptr);
     kit_persisted(k, k->written, ERR_COORDINATOR_NOT_AVAILABLE);
     assert_int_equal(k->answers[sync].err, ERR_COORDINATOR_NOT_AVAILABLE);
     assert_int_equal(k->g.state, GROUP_PREPARING_REBALANCE);
@@ -44,7 +44,7 @@ TEST(a_write_that_ends_late_changes_nothing)
     KIT_JOIN(k, .version = 3);
     strcpy(leader, kit_last(k)->member_id);
     k->writes_held = true;
-    int sync = kit_sync(k, leader, 1, NULL);
+    int sync = kit_sync(k, leader, 1, nullptr);
     uint64_t number = k->written;
     KIT_JOIN(k, .version = 3); /* a rebalance meanwhile */
     assert_int_equal(k->answers[sync].err, ERR_REBALANCE_IN_PROGRESS);
@@ -60,7 +60,7 @@ TEST(followers_wait_for_the_leaders_assignment)
     kit_stable(k, ids, 2);
     KIT_JOIN(k, .id = ids[0]);
     KIT_JOIN(k, .id = ids[1]);
-    int waits = kit_sync(k, ids[1], 3, NULL);
+    int waits = kit_sync(k, ids[1], 3, nullptr);
     assert_false(k->answers[waits].came);
     snprintf(assignment, sizeof(assignment), "%s=one %s=two ghost=x", ids[0], ids[1]);
     kit_sync(k, ids[0], 3, assignment);
@@ -74,11 +74,11 @@ TEST(syncs_that_are_refused)
     struct group_kit *k = group_kit_new();
     char ids[2][64];
     kit_stable(k, ids, 2);
-    assert_int_equal(k->answers[kit_sync(k, "nobody", 2, NULL)].err, ERR_UNKNOWN_MEMBER_ID);
-    assert_int_equal(k->answers[kit_sync(k, ids[1], 1, NULL)].err, ERR_ILLEGAL_GENERATION);
-    assert_int_equal(k->answers[kit_sync(k, ids[1], 3, NULL)].err, ERR_ILLEGAL_GENERATION);
+    assert_int_equal(k->answers[kit_sync(k, "nobody", 2, nullptr)].err, ERR_UNKNOWN_MEMBER_ID);
+    assert_int_equal(k->answers[kit_sync(k, ids[1], 1, nullptr)].err, ERR_ILLEGAL_GENERATION);
+    assert_int_equal(k->answers[kit_sync(k, ids[1], 3, nullptr)].err, ERR_ILLEGAL_GENERATION);
     KIT_JOIN(k, .id = ids[0]);
-    assert_int_equal(k->answers[kit_sync(k, ids[1], 2, NULL)].err, ERR_REBALANCE_IN_PROGRESS);
+    assert_int_equal(k->answers[kit_sync(k, ids[1], 2, nullptr)].err, ERR_REBALANCE_IN_PROGRESS);
     group_kit_free(k);
 }
 
@@ -136,7 +136,7 @@ TEST(who_never_asks_for_its_assignment_is_out)
     kit_stable(k, ids, 2);
     KIT_JOIN(k, .id = ids[0], .rebalance_ms = 20000);
     KIT_JOIN(k, .id = ids[1], .rebalance_ms = 20000);
-    kit_sync(k, ids[0], 3, NULL);
+    kit_sync(k, ids[0], 3, nullptr);
     assert_int_equal(k->g.state, GROUP_STABLE);
     for (int i = 0; i < 4; i++) {
         assert_int_equal(k->g.members_count, 2);

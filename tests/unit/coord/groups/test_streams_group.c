@@ -272,7 +272,7 @@ static void step(struct streams_kit *k, struct rng *rng, int members)
         if (sk_send(k, i, m->epoch) != ERR_NONE)
             sk_forget(m);
     } else if (what < 85) {
-        sk_send(k, i, m->instance != NULL ? CONSUMER_EPOCH_LEAVE_STATIC : CONSUMER_EPOCH_LEAVE);
+        sk_send(k, i, m->instance != nullptr ? CONSUMER_EPOCH_LEAVE_STATIC : CONSUMER_EPOCH_LEAVE);
     } else if (what < 89) {
         sk_failover(k);
     } else if (what < 91) {
@@ -280,7 +280,7 @@ static void step(struct streams_kit *k, struct rng *rng, int members)
     } else {
         sk_pass(k, (int64_t)rng_below(rng, SK_SESSION_MS / 3));
         FOR_EACH (other, k->members, members)
-            if (map_find(&k->g.members, slice_from_text(other->id)) == NULL)
+            if (map_find(&k->g.members, slice_from_text(other->id)) == nullptr)
                 sk_forget(other);
     }
     m->deaf = m->keeps = false;

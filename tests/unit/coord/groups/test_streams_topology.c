@@ -119,7 +119,7 @@ TEST(a_group_with_members_keeps_its_topology)
 TEST(tasks_follow_the_topics)
 {
     struct streams_kit *k = joined("<a");
-    struct create_partitions more = {SLICE("a"), 7, NULL, -1};
+    struct create_partitions more = {SLICE("a"), 7, nullptr, -1};
     assert_int_equal(KIT_RUN(&k->kit, create_partitions, &more), ERR_NONE);
     sk_settle(k, 0, 1);
     assert_int_equal(sk_count(k, 0, TASK_ACTIVE), 7);

@@ -73,7 +73,7 @@ TEST(balancing_and_draining_go_round_a_cordoned_broker)
     struct controller *c = controller_begin(&k);
     int64_t now_ms = 1000050;
     look(&k, c, now_ms);
-    join(&k, 4, NULL);
+    join(&k, 4, nullptr);
     set_broker(&k, 4, CORDONED_LOG_DIRS, SLICE("*"));
     for (int i = 0; i < 20; i++) {
         assert_int_equal(look(&k, c, now_ms += 1000), 0);

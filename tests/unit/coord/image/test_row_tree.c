@@ -33,7 +33,7 @@ static void assert_same(const struct both *b)
             while (how != ROW_AT && at >= 0 && at < KEYS && b->values[at] == 0)
                 at += how == ROW_UP_TO ? -1 : 1;
             const struct pair *p = row_tree_seek(b->tree, &pairs_rows, &(struct pair){key, 0}, how);
-            assert_int_equal(p != NULL ? p->value : 0, at >= 0 && at < KEYS ? b->values[at] : 0);
+            assert_int_equal(p != nullptr ? p->value : 0, at >= 0 && at < KEYS ? b->values[at] : 0);
         }
 }
 
@@ -61,7 +61,7 @@ TEST(an_edit_leaves_earlier_trees_as_they_were)
 
 TEST(an_edit_among_100000_rows_visits_few)
 {
-    struct row_tree *tree = NULL;
+    struct row_tree *tree = nullptr;
     for (int i = 0; i < 200000; i++) {
         struct pair p = {i % 2 ? i % 100000 : 200000 - i % 100000, 1};
         comparisons = 0;

@@ -33,9 +33,9 @@ static const enum error_code CODES[] = {['.'] = ERR_NONE,
 TEST(each_cell_has_its_answer)
 {
     for (enum topic_operation op = 0; op < TOPIC_OPERATIONS; op++) {
-        assert_true(CELLS[op] != NULL && strlen(CELLS[op]) == TOPIC_KINDS);
+        assert_true(CELLS[op] != nullptr && strlen(CELLS[op]) == TOPIC_KINDS);
         for (enum topic_kind kind = 0; kind < TOPIC_KINDS; kind++)
-            if (topic_allows(kind, op, NULL) != CODES[(int)CELLS[op][kind]])
+            if (topic_allows(kind, op, nullptr) != CODES[(int)CELLS[op][kind]])
                 fail_msg("operation %d, kind %d", op, kind);
     }
 }
@@ -43,9 +43,9 @@ TEST(each_cell_has_its_answer)
 TEST(just_what_takes_records_gets_markers_and_can_be_emptied)
 {
     for (enum topic_kind kind = 0; kind < TOPIC_KINDS; kind++) {
-        enum error_code produce = topic_allows(kind, TOPIC_PRODUCE, NULL);
-        assert_int_equal(topic_allows(kind, TOPIC_DELETE_RECORDS, NULL), produce);
-        assert_int_equal(topic_allows(kind, TOPIC_WRITE_MARKER, NULL), produce);
+        enum error_code produce = topic_allows(kind, TOPIC_PRODUCE, nullptr);
+        assert_int_equal(topic_allows(kind, TOPIC_DELETE_RECORDS, nullptr), produce);
+        assert_int_equal(topic_allows(kind, TOPIC_WRITE_MARKER, nullptr), produce);
     }
 }
 

@@ -103,7 +103,7 @@ static inline enum error_code kit_register_as(struct kit *k, struct register_bro
     r.endpoints = &endpoint;
     r.endpoints_count = 1;
     r.level = LEVEL_NOW;
-    r.former_epoch = former != NULL ? former->epoch : 0;
+    r.former_epoch = former != nullptr ? former->epoch : 0;
     return KIT_RUN(k, register_broker, &r);
 }
 
@@ -137,7 +137,7 @@ static inline struct broker_change kit_broker(int32_t node_id)
 static inline void kit_brokers(struct kit *k, int32_t count)
 {
     for (int32_t id = 1; id <= count; id++) {
-        assert_int_equal(kit_register(k, id, 1, -1, NULL), ERR_NONE);
+        assert_int_equal(kit_register(k, id, 1, -1, nullptr), ERR_NONE);
         assert_int_equal(KIT_UNFENCE(k, id), ERR_NONE);
     }
 }
@@ -192,7 +192,7 @@ static inline enum error_code kit_isr(struct kit *k, const char *topic, const in
         members[i] = (struct command_isr_member){isr[i], -1};
     const struct image_broker *leader = image_find_broker(kit_image(k), p->leader);
     struct alter_partition c = {.node_id = p->leader,
-                                .broker_epoch = leader != NULL ? leader->epoch : -1,
+                                .broker_epoch = leader != nullptr ? leader->epoch : -1,
                                 .topic_id = t->id,
                                 .partition = 0,
                                 .leader_epoch = p->leader_epoch,

@@ -222,9 +222,9 @@ TEST(a_move_lets_a_slow_replica_in_only_for_its_end)
 {
     struct kit k;
     begin(&k, "2");
-    assert_int_equal(kit_register(&k, 4, 1, -1, NULL), ERR_NONE);
+    assert_int_equal(kit_register(&k, 4, 1, -1, nullptr), ERR_NONE);
     assert_int_equal(KIT_UNFENCE(&k, 4), ERR_NONE);
-    assert_int_equal(kit_register(&k, 5, 1, -1, NULL), ERR_NONE);
+    assert_int_equal(kit_register(&k, 5, 1, -1, nullptr), ERR_NONE);
     assert_int_equal(KIT_UNFENCE(&k, 5), ERR_NONE);
     demote(&k, 5, DEMOTION_SLOW);
     struct alter_reassignment c = {
@@ -325,7 +325,7 @@ TEST(new_partitions_avoid_a_demoted_broker_while_others_can_take_them)
 int main(void)
 {
     level = LEVEL_DEMOTIONS;
-    int failed = unit_run(NULL, NULL);
+    int failed = unit_run(nullptr, nullptr);
     level = LEVEL_NOW;
-    return failed + unit_run(NULL, NULL);
+    return failed + unit_run(nullptr, nullptr);
 }

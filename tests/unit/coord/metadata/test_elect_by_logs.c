@@ -30,7 +30,7 @@ static void all_die(struct kit *k)
 
 static void starts(struct kit *k, int32_t node_id)
 {
-    assert_int_equal(kit_register(k, node_id, (int32_t)k->index, -1, NULL), ERR_NONE);
+    assert_int_equal(kit_register(k, node_id, (int32_t)k->index, -1, nullptr), ERR_NONE);
 }
 
 static struct log_report parsed(const char *text)
@@ -334,7 +334,7 @@ TEST(a_clean_stop_needs_no_report)
     struct kit k;
     begin(&k, "2");
     all_die(&k);
-    assert_int_equal(kit_register(&k, 2, 2, epoch_of(&k, 2), NULL), ERR_NONE);
+    assert_int_equal(kit_register(&k, 2, 2, epoch_of(&k, 2), nullptr), ERR_NONE);
     assert_false(offline_wants_report(kit_image(&k), partition(&k), 2, true));
     assert_int_equal(KIT_UNFENCE(&k, 2), ERR_NONE);
     assert_int_equal(partition(&k)->leader, 2);
@@ -348,7 +348,8 @@ TEST(a_crash_is_remembered_until_a_leader_takes_the_replica_back)
     assert_int_equal(KIT_FENCE(&k, 2), ERR_NONE);
     starts(&k, 2);
     assert_int_equal(KIT_FENCE(&k, 2), ERR_NONE);
-    assert_int_equal(kit_register(&k, 2, 99, epoch_of(&k, 2), NULL), ERR_NONE); /* a clean stop */
+    assert_int_equal(kit_register(&k, 2, 99, epoch_of(&k, 2), nullptr),
+                     ERR_NONE); /* a clean stop */
     assert_int_equal(KIT_UNFENCE(&k, 2), ERR_NONE);
     assert_ids(partition(&k)->elr, partition(&k)->elr_count, 2);
     assert_ids(partition(&k)->unsure, partition(&k)->unsure_count, 2);

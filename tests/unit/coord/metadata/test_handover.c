@@ -118,7 +118,7 @@ TEST(a_canceled_move_hands_back)
     assert_int_equal(kit_isr(&k, "t", IDS(1, 2, 3, 4), 4), ERR_NONE);
     elect(&k);
     assert_int_equal(tell(&k, HANDOVER_READY), ERR_NONE);
-    move(&k, NULL, -1);
+    move(&k, nullptr, -1);
     EXPECT(&k, 4, 1, 1, 2, 3, 4, 5);
     assert_int_equal(tell(&k, HANDOVER_READY), ERR_NONE);
     EXPECT(&k, 1, -1, 1, 2, 3);
@@ -135,13 +135,13 @@ TEST(a_second_cancel_lets_the_move_back_go_on)
         elect(&k);
         assert_int_equal(tell(&k, HANDOVER_READY), ERR_NONE);
         for (int times = 0; times < 2; times++)
-            move(&k, NULL, -1);
+            move(&k, nullptr, -1);
         if (level == LEVEL_REPEATED_CANCELS) {
             assert_int_equal(kit_partition(&k, "t", 0)->removing_count, 2);
             assert_int_equal(tell(&k, HANDOVER_READY), ERR_NONE);
             EXPECT(&k, 1, -1, 1, 2, 3);
             MOVE(&k, 2, 3); /* this looks like a move back, but it can be canceled */
-            move(&k, NULL, -1);
+            move(&k, nullptr, -1);
             EXPECT(&k, 1, 2, 2, 3, 1);
         } else { /* all nodes must decide as the older ones do */
             assert_int_equal(kit_partition(&k, "t", 0)->replicas_count, 5);
@@ -163,7 +163,7 @@ TEST(a_canceled_move_also_hands_back_beside_slow_old_replicas)
             assert_int_equal(KIT_RUN(&k, demote_broker, &c), ERR_NONE);
         }
         assert_int_equal(tell(&k, HANDOVER_READY), ERR_NONE);
-        move(&k, NULL, -1);
+        move(&k, nullptr, -1);
         EXPECT(&k, 4, -1, 2, 1, 3, 4, 5, 6);
         assert_int_equal(kit_isr(&k, "t", IDS(1, 2, 3, 4, 5), 5), ERR_NONE);
         assert_int_equal(tell(&k, HANDOVER_READY), ERR_NONE);

@@ -297,7 +297,7 @@ static struct metadata *reloaded(struct kit *k, struct slice stream)
         metadata_load_slot(m, i, &img->slots[i]);
     FOR_EACH (config, img->broker_configs, img->broker_configs_count)
         metadata_load_broker_config(m, config->name, config->value);
-    for (int i = 0; img->resources != NULL && i < img->resources->count; i++)
+    for (int i = 0; img->resources != nullptr && i < img->resources->count; i++)
         FOR_EACH (config, img->resources->items[i].configs, img->resources->items[i].configs_count)
             metadata_load_resource(m, img->resources->items[i].kind, img->resources->items[i].name,
                                    *config);
@@ -310,7 +310,7 @@ TEST(a_state_rebuilt_from_rows_is_the_same)
 {
     struct kit k;
     kit_init(&k);
-    struct form_cluster form = {SLICE("id"), 1, NULL, 0, LEVEL_NOW};
+    struct form_cluster form = {SLICE("id"), 1, nullptr, 0, LEVEL_NOW};
     KIT_RUN(&k, form_cluster, &form);
     kit_brokers(&k, 3);
     kit_topic(&k, "b", 4, 3);

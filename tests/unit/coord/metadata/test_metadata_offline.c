@@ -88,7 +88,7 @@ TEST(the_last_in_sync_stays_without_leading)
     assert_ids(partition(&k)->isr, partition(&k)->isr_count, 3);
     /* Broker 3 restarts with a repaired disk, and leads. */
     assert_int_equal(KIT_FENCE(&k, 3), ERR_NONE);
-    assert_int_equal(kit_register(&k, 3, 2, -1, NULL), ERR_NONE);
+    assert_int_equal(kit_register(&k, 3, 2, -1, nullptr), ERR_NONE);
     assert_int_equal(KIT_UNFENCE(&k, 3), ERR_NONE);
     assert_int_equal(partition(&k)->leader, 3);
     kit_deinit(&k);
@@ -105,7 +105,7 @@ TEST(who_failed_is_not_remembered_as_the_last_leader)
     assert_int_equal(KIT_FENCE(&k, 2), ERR_NONE);
     assert_int_equal(failed(&k, 1, 0), ERR_NONE);
     assert_int_equal(partition(&k)->last_known_leader, -1);
-    assert_int_equal(kit_register(&k, 2, 2, -1, NULL), ERR_NONE);
+    assert_int_equal(kit_register(&k, 2, 2, -1, nullptr), ERR_NONE);
     assert_int_equal(KIT_UNFENCE(&k, 2), ERR_NONE);
     assert_int_equal(partition(&k)->leader, 2);
     kit_deinit(&k);
@@ -166,9 +166,9 @@ static void lose_power(struct kit *k)
     assert_int_equal(KIT_FENCE(k, 3), ERR_NONE);
     assert_int_equal(KIT_FENCE(k, 2), ERR_NONE);
     assert_int_equal(KIT_FENCE(k, 1), ERR_NONE);
-    assert_int_equal(kit_register(k, 3, 2, -1, NULL), ERR_NONE);
+    assert_int_equal(kit_register(k, 3, 2, -1, nullptr), ERR_NONE);
     assert_int_equal(KIT_UNFENCE(k, 3), ERR_NONE); /* 3 was behind, so it must not lead */
-    assert_int_equal(kit_register(k, 1, 2, -1, NULL), ERR_NONE);
+    assert_int_equal(kit_register(k, 1, 2, -1, nullptr), ERR_NONE);
     assert_int_equal(KIT_UNFENCE(k, 1), ERR_NONE);
     assert_int_equal(partition(k)->leader, -1);
     assert_ids(partition(k)->isr, partition(k)->isr_count, 2);
@@ -181,7 +181,7 @@ TEST(the_last_in_sync_leads_when_the_last_leader_cannot)
         lose_power(&k);
         if (early)
             assert_int_equal(failed(&k, 1, 0), ERR_NONE);
-        assert_int_equal(kit_register(&k, 2, 2, -1, NULL), ERR_NONE);
+        assert_int_equal(kit_register(&k, 2, 2, -1, nullptr), ERR_NONE);
         assert_int_equal(partition(&k)->leader, early ? -1 : 1);
         assert_int_equal(failed(&k, 1, 0), ERR_NONE);
         assert_int_equal(partition(&k)->leader, -1);
@@ -198,12 +198,12 @@ TEST(the_last_in_sync_waits_for_the_last_leader)
         struct kit k;
         lose_power(&k);
         assert_int_equal(KIT_FENCE(&k, 1), ERR_NONE);
-        assert_int_equal(kit_register(&k, 1, 3, -1, NULL), ERR_NONE);
-        assert_int_equal(kit_register(&k, 2, 2, -1, NULL), ERR_NONE);
+        assert_int_equal(kit_register(&k, 1, 3, -1, nullptr), ERR_NONE);
+        assert_int_equal(kit_register(&k, 2, 2, -1, nullptr), ERR_NONE);
         assert_int_equal(KIT_UNFENCE(&k, 2), ERR_NONE);
         assert_int_equal(partition(&k)->leader, -1);
         if (crash) /* broker 1 crashes again, so the partition stops waiting for it */
-            assert_int_equal(kit_register(&k, 1, 4, -1, NULL), ERR_NONE);
+            assert_int_equal(kit_register(&k, 1, 4, -1, nullptr), ERR_NONE);
         else
             assert_int_equal(KIT_UNFENCE(&k, 1), ERR_NONE);
         assert_int_equal(partition(&k)->leader, crash ? 2 : 1);
@@ -217,7 +217,7 @@ TEST(a_replica_that_waits_may_be_elected_by_hand)
     struct kit k;
     lose_power(&k);
     assert_int_equal(KIT_FENCE(&k, 1), ERR_NONE);
-    assert_int_equal(kit_register(&k, 2, 2, -1, NULL), ERR_NONE);
+    assert_int_equal(kit_register(&k, 2, 2, -1, nullptr), ERR_NONE);
     assert_int_equal(KIT_UNFENCE(&k, 2), ERR_NONE);
     assert_int_equal(partition(&k)->leader, -1);
     assert_int_equal(elect_uncleanly(&k), ERR_NONE);
@@ -232,7 +232,7 @@ TEST(the_last_leader_takes_over_with_the_last_in_sync_beside_it)
 {
     struct kit k;
     lose_power(&k);
-    assert_int_equal(kit_register(&k, 2, 2, -1, NULL), ERR_NONE);
+    assert_int_equal(kit_register(&k, 2, 2, -1, nullptr), ERR_NONE);
     assert_int_equal(partition(&k)->leader, 1);
     assert_ids(partition(&k)->isr, partition(&k)->isr_count, 1);
     assert_ids(partition(&k)->elr, partition(&k)->elr_count, 2);
@@ -282,7 +282,7 @@ TEST(a_failed_replica_does_not_lead_before_its_broker_registers_again)
     assert_int_equal(partition(&k)->partition_epoch, epoch);
     int64_t clean = image_find_broker(kit_image(&k), 1)->epoch;
     assert_int_equal(KIT_FENCE(&k, 1), ERR_NONE);
-    assert_int_equal(kit_register(&k, 1, 2, clean, NULL), ERR_NONE);
+    assert_int_equal(kit_register(&k, 1, 2, clean, nullptr), ERR_NONE);
     assert_ids(partition(&k)->offline, partition(&k)->offline_count, 2);
     assert_int_equal(KIT_UNFENCE(&k, 1), ERR_NONE);
     assert_int_equal(partition(&k)->leader, 1);

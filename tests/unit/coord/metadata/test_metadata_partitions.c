@@ -81,7 +81,7 @@ TEST(an_eligible_replica_leads_after_the_last_leader_lost_its_tail)
     assert_ids(p->elr, p->elr_count, 3); /* 2 left while the ISR stayed large enough */
     KIT_FENCE(&k, 1);
     int32_t epoch = kit_partition(&k, "t", 0)->leader_epoch;
-    assert_int_equal(kit_register(&k, 1, 2, -1, NULL), ERR_NONE); /* unclean */
+    assert_int_equal(kit_register(&k, 1, 2, -1, nullptr), ERR_NONE); /* unclean */
     p = kit_partition(&k, "t", 0);
     assert_int_equal(p->leader_epoch, epoch + 1);
     assert_false(ids_contain(p->isr, p->isr_count, 1));
@@ -109,7 +109,7 @@ TEST(after_unclean_restarts_of_all_the_last_candidate_leads)
         for (int32_t id = 3; id >= 1; id--)
             KIT_FENCE(&k, id);
         for (int32_t id = 1; id <= 3; id++)
-            assert_int_equal(kit_register(&k, id, 2, -1, NULL), ERR_NONE);
+            assert_int_equal(kit_register(&k, id, 2, -1, nullptr), ERR_NONE);
         const struct image_partition *p = kit_partition(&k, "t", 0);
         assert_ids(p->isr, p->isr_count, last);
         assert_int_equal(p->elr_count, 0);
@@ -149,8 +149,8 @@ static void all_restart_uncleanly(int level, enum last_leader last, int32_t righ
     int32_t epoch = p->leader_epoch;
     if (last == LAST_IS_UNREGISTERED)
         KIT_RUN(&k, unregister_broker, &(struct broker_change){1, -1});
-    assert_int_equal(kit_register(&k, 3, 2, -1, NULL), ERR_NONE);
-    assert_int_equal(kit_register(&k, 2, 2, -1, NULL), ERR_NONE);
+    assert_int_equal(kit_register(&k, 3, 2, -1, nullptr), ERR_NONE);
+    assert_int_equal(kit_register(&k, 2, 2, -1, nullptr), ERR_NONE);
     p = kit_partition(&k, "t", 0);
     assert_ids(p->isr, p->isr_count, right);
     if (level >= LEVEL_OFFLINE_REPLICAS && last == LAST_RETURNS)
@@ -190,7 +190,7 @@ TEST(a_clean_restart_keeps_eligibility)
     int64_t epoch = image_find_broker(kit_image(&k), 2)->epoch;
     KIT_FENCE(&k, 2);
     assert_ids(kit_partition(&k, "t", 0)->elr, kit_partition(&k, "t", 0)->elr_count, 2);
-    assert_int_equal(kit_register(&k, 2, 2, epoch, NULL), ERR_NONE);
+    assert_int_equal(kit_register(&k, 2, 2, epoch, nullptr), ERR_NONE);
     assert_ids(kit_partition(&k, "t", 0)->elr, kit_partition(&k, "t", 0)->elr_count, 2);
     KIT_UNFENCE(&k, 2);
     KIT_FENCE(&k, 1); /* 2 is eligible: leads */
@@ -353,11 +353,11 @@ TEST(a_live_incarnation_guards_its_id)
     kit_init(&k);
     kit_brokers(&k, 1);
     int64_t epoch = image_find_broker(kit_image(&k), 1)->epoch;
-    assert_int_equal(kit_register(&k, 1, 2, -1, NULL), ERR_DUPLICATE_BROKER_REGISTRATION);
-    assert_int_equal(kit_register(&k, 1, 1, -1, NULL), ERR_NONE); /* the same incarnation */
+    assert_int_equal(kit_register(&k, 1, 2, -1, nullptr), ERR_DUPLICATE_BROKER_REGISTRATION);
+    assert_int_equal(kit_register(&k, 1, 1, -1, nullptr), ERR_NONE); /* the same incarnation */
     assert_int_equal(command_value_int64(kit_value(&k)), epoch);
     KIT_FENCE(&k, 1);
-    assert_int_equal(kit_register(&k, 1, 2, -1, NULL), ERR_NONE);
+    assert_int_equal(kit_register(&k, 1, 2, -1, nullptr), ERR_NONE);
     assert_true(command_value_int64(kit_value(&k)) > epoch);
     struct broker_change stale = {1, epoch};
     assert_int_equal(KIT_RUN(&k, unfence_broker, &stale), ERR_STALE_BROKER_EPOCH);
@@ -371,7 +371,7 @@ TEST(slots_are_shared_evenly_and_move_as_little_as_possible)
     kit_brokers(&k, 2);
     struct image_slot before[COORDINATOR_SLOTS];
     memcpy(before, kit_image(&k)->slots, sizeof(before));
-    assert_int_equal(kit_register(&k, 3, 1, -1, NULL), ERR_NONE);
+    assert_int_equal(kit_register(&k, 3, 1, -1, nullptr), ERR_NONE);
     KIT_UNFENCE(&k, 3);
     int counts[4] = {0};
     int moved = 0;

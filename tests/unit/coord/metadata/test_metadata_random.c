@@ -32,7 +32,7 @@ static const struct image_topic *any_topic(struct world *w)
 {
     const struct image *img = kit_image(&w->a);
     if (img->topics_count == 0)
-        return NULL;
+        return nullptr;
     return img->topics[rng_below(&w->rng, (uint64_t)img->topics_count)];
 }
 
@@ -47,8 +47,8 @@ static void put_broker_command(struct world *w, struct buffer *out)
                                 .endpoints = &endpoint,
                                 .endpoints_count = 1,
                                 .level = LEVEL_NOW,
-                                .former_epoch = b != NULL ? b->epoch : 0};
-    if (b != NULL && rng_below(&w->rng, 2) == 0)
+                                .former_epoch = b != nullptr ? b->epoch : 0};
+    if (b != nullptr && rng_below(&w->rng, 2) == 0)
         r.clean_epoch = b->epoch;
     else if (level_of(kit_image(&w->a)) >= LEVEL_LAST_KNOWN_LEADER)
         r.new_disk = rng_below(&w->rng, 4) == 0;
@@ -96,13 +96,13 @@ static void put_alter_partition(struct world *w, struct buffer *out)
     const struct image_topic *t = any_topic(w);
     struct alter_partition c = {0};
     struct command_isr_member isr[IMAGE_REPLICAS_MAX];
-    if (t != NULL) {
+    if (t != nullptr) {
         c.topic_id = t->id;
         c.partition = (int32_t)rng_below(&w->rng, (uint64_t)t->partitions_count);
         const struct image_partition *p = &t->partitions[c.partition];
         const struct image_broker *leader = image_find_broker(kit_image(&w->a), p->leader);
         c.node_id = p->leader;
-        c.broker_epoch = leader != NULL ? leader->epoch : -1;
+        c.broker_epoch = leader != nullptr ? leader->epoch : -1;
         c.leader_epoch = p->leader_epoch;
         c.partition_epoch = p->partition_epoch;
         for (int i = 0; i < p->replicas_count; i++) {
@@ -118,11 +118,11 @@ static void put_reassignment(struct world *w, struct buffer *out)
 {
     const struct image_topic *t = any_topic(w);
     int32_t replicas[4];
-    struct alter_reassignment c = {.topic = t != NULL ? t->name : SLICE("none"),
+    struct alter_reassignment c = {.topic = t != nullptr ? t->name : SLICE("none"),
                                    .replicas = replicas,
                                    .replicas_count = (int32_t)rng_below(&w->rng, 5) - 1,
                                    .allow_factor_change = rng_below(&w->rng, 3) > 0};
-    if (t != NULL)
+    if (t != nullptr)
         c.partition = (int32_t)rng_below(&w->rng, (uint64_t)t->partitions_count);
     for (int i = 0; i < c.replicas_count; i++)
         replicas[i] = any_node(w);
@@ -134,14 +134,14 @@ static void put_replica_failed(struct world *w, struct buffer *out)
     const struct image_topic *t = any_topic(w);
     const struct image_broker *b = image_find_broker(kit_image(&w->a), any_node(w));
     struct replica_failed c = {.broker_epoch = -1};
-    if (b != NULL)
+    if (b != nullptr)
         c = (struct replica_failed){.node_id = b->node_id, .broker_epoch = b->epoch};
-    if (t != NULL)
+    if (t != nullptr)
         c.partition = (int32_t)rng_below(&w->rng, (uint64_t)t->partitions_count);
     /* Below LEVEL_OFFLINE_REPLICAS a failed replica is not marked offline. If it is the last one in
      * the ISR, the partition has no leader, and check_partition() would call that a fault. */
     bool known = level_of(kit_image(&w->a)) >= LEVEL_OFFLINE_REPLICAS;
-    if (t != NULL && (known || t->partitions[c.partition].isr_count > 1))
+    if (t != nullptr && (known || t->partitions[c.partition].isr_count > 1))
         c.topic_id = t->id;
     c.returned = known && rng_below(&w->rng, 3) == 0;
     command_encode_replica_failed(out, &c);
@@ -152,7 +152,7 @@ static void put_report(struct world *w, struct buffer *out)
     const struct image_topic *t = any_topic(w);
     const struct image_broker *b = image_find_broker(kit_image(&w->a), any_node(w));
     struct command_log logs[4] = {0};
-    int32_t count = t != NULL ? MIN(t->partitions_count, (int32_t)ARRAY_COUNT(logs)) : 0;
+    int32_t count = t != nullptr ? MIN(t->partitions_count, (int32_t)ARRAY_COUNT(logs)) : 0;
     for (int32_t i = 0; i < count; i++) {
         struct log_report report = {.condition = (int8_t)rng_below(&w->rng, LOG_CONDITIONS),
                                     .end_offset = (int64_t)rng_below(&w->rng, 3),
@@ -160,7 +160,8 @@ static void put_report(struct world *w, struct buffer *out)
         report.epochs_count = report.end_offset > 0;
         logs[i] = (struct command_log){t->id, i, t->partitions[i].leader_epoch, report};
     }
-    struct report_logs c = {b != NULL ? b->node_id : 0, b != NULL ? b->epoch : -1, logs, count};
+    struct report_logs c = {b != nullptr ? b->node_id : 0, b != nullptr ? b->epoch : -1, logs,
+                            count};
     command_encode_report_logs(out, &c);
 }
 
@@ -222,7 +223,7 @@ static void put_config_command(struct world *w, struct buffer *out)
     if (rng_below(&w->rng, 4) == 0)
         op.operation = CONFIG_DELETE;
     struct alter_configs c = {
-        .topic = t != NULL ? t->name : SLICE_NULL, .ops = &op, .ops_count = 1};
+        .topic = t != nullptr ? t->name : SLICE_NULL, .ops = &op, .ops_count = 1};
     if (rng_below(&w->rng, 6) == 0)
         c.topic = SLICE_NULL;
     command_encode_alter_configs(out, &c);
@@ -231,9 +232,9 @@ static void put_config_command(struct world *w, struct buffer *out)
 static void put_topic_command(struct world *w, struct buffer *out)
 {
     const struct image_topic *t = any_topic(w);
-    struct delete_topic d = {t != NULL ? t->id : UUID_ZERO};
-    struct create_partitions more = {.topic = t != NULL ? t->name : SLICE("none"),
-                                     .count = t != NULL ? t->partitions_count + 1 : 1,
+    struct delete_topic d = {t != nullptr ? t->id : UUID_ZERO};
+    struct create_partitions more = {.topic = t != nullptr ? t->name : SLICE("none"),
+                                     .count = t != nullptr ? t->partitions_count + 1 : 1,
                                      .assignments_count = -1};
     struct elect_leaders elect = {.unclean = rng_below(&w->rng, 8) == 0, .partitions_count = -1};
     switch (rng_below(&w->rng, 8)) {
@@ -321,7 +322,7 @@ static void check_partition(const struct image *img, const struct image_topic *t
         bool unsure = ids_contain(p->unsure, p->unsure_count, p->isr[i]);
         assert_false(p->leader < 0 ? active && !unsure : unsure);
         /* An inactive replica stays in the ISR only if there is no active leader. */
-        assert_true(active || leader == NULL || leader->shutting_down);
+        assert_true(active || leader == nullptr || leader->shutting_down);
     }
     assert_false(p->awaits_leader && (p->leader >= 0 || p->elr_count == 0));
     for (int i = 0; i < p->elr_count && p->leader < 0 && !p->awaits_leader; i++)
@@ -329,7 +330,8 @@ static void check_partition(const struct image *img, const struct image_topic *t
     for (int i = 0; i < p->unsure_count; i++)
         assert_true(partition_has_member(p, p->unsure[i]));
     /* An election that the reports allow is never left undone. */
-    assert_true(p->leader < 0 ? best_log(img, topic, index, false) == NULL : p->reports_count == 0);
+    assert_true(p->leader < 0 ? best_log(img, topic, index, false) == nullptr
+                              : p->reports_count == 0);
 }
 
 /* Epochs never decrease. They grow whenever the state that they cover changes. */
@@ -378,9 +380,9 @@ static void check_diff(const struct image *from, const struct image *to)
     FOR_EACH (topic, to->topics, to->topics_count)
         changed += image_find_topic_by_id(from, (*topic)->id) != *topic;
     FOR_EACH (topic, from->topics, from->topics_count)
-        changed += image_find_topic_by_id(to, (*topic)->id) == NULL;
+        changed += image_find_topic_by_id(to, (*topic)->id) == nullptr;
     for (struct image_diff d = image_diff_begin(from, to, false); image_diff_next(&d); changed--) {
-        struct uuid id = d.after != NULL ? d.after->id : d.before->id;
+        struct uuid id = d.after != nullptr ? d.after->id : d.before->id;
         assert_ptr_not_equal(d.before, d.after);
         assert_ptr_equal(d.before, image_find_topic_by_id(from, id));
         assert_ptr_equal(d.after, image_find_topic_by_id(to, id));
@@ -395,13 +397,13 @@ static void check_world(struct world *w)
         const struct image_topic *old = image_find_topic_by_id(w->before, (*topic)->id);
         for (int32_t i = 0; i < (*topic)->partitions_count; i++) {
             check_partition(img, *topic, i);
-            if (old != NULL && i < old->partitions_count)
+            if (old != nullptr && i < old->partitions_count)
                 check_step(&old->partitions[i], &(*topic)->partitions[i]);
         }
     }
     check_slots(w->before, img);
     check_counts(&w->a.m->placed, img);
-    check_diff(w->held[0] != NULL ? w->held[0] : w->before, img);
+    check_diff(w->held[0] != nullptr ? w->held[0] : w->before, img);
     image_unref(w->before);
     w->before = img;
 }
@@ -428,7 +430,7 @@ static void run_seed(uint64_t seed)
         check_world(&w);
         struct image **held = &w.held[rng_below(&w.rng, ARRAY_COUNT(w.held))];
         image_unref(*held);
-        *held = rng_below(&w.rng, 2) ? metadata_image(w.a.m) : NULL;
+        *held = rng_below(&w.rng, 2) ? metadata_image(w.a.m) : nullptr;
     }
     FOR_EACH (held, w.held, ARRAY_COUNT(w.held))
         image_unref(*held);

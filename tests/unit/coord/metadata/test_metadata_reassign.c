@@ -58,7 +58,7 @@ TEST(partitions_that_are_added_during_a_move_get_no_extra_replicas)
         kit_brokers(&k, 4);
         assert_int_equal(kit_topic_on(&k, "t", "1", IDS(1, 2), 2), ERR_NONE);
         assert_int_equal(reassign(&k, IDS(1, 3), 2, false), ERR_NONE);
-        struct create_partitions c = {SLICE("t"), 2, NULL, -1};
+        struct create_partitions c = {SLICE("t"), 2, nullptr, -1};
         assert_int_equal(KIT_RUN(&k, create_partitions, &c), ERR_NONE);
         /* At a lower level, all nodes must decide as the older ones do. */
         assert_int_equal(kit_partition(&k, "t", 1)->replicas_count,
@@ -73,7 +73,7 @@ TEST(new_partitions_do_not_follow_a_move_to_fewer_replicas_which_may_be_canceled
     begin(&k, 4);
     kit_level(&k, LEVEL_RESTING_FACTOR);
     assert_int_equal(reassign(&k, IDS(3), 1, true), ERR_NONE);
-    struct create_partitions c = {SLICE("t"), 2, NULL, -1};
+    struct create_partitions c = {SLICE("t"), 2, nullptr, -1};
     assert_int_equal(KIT_RUN(&k, create_partitions, &c), ERR_NONE);
     assert_int_equal(kit_partition(&k, "t", 1)->replicas_count, 2);
     kit_deinit(&k);
@@ -118,10 +118,10 @@ TEST(cancelling_goes_back)
 {
     struct kit k;
     begin(&k, 4);
-    assert_int_equal(reassign(&k, NULL, -1, false), ERR_NO_REASSIGNMENT_IN_PROGRESS);
+    assert_int_equal(reassign(&k, nullptr, -1, false), ERR_NO_REASSIGNMENT_IN_PROGRESS);
     assert_int_equal(reassign(&k, IDS(3, 4), 2, false), ERR_NONE);
     assert_int_equal(kit_isr(&k, "t", IDS(1, 3), 2), ERR_NONE);
-    assert_int_equal(reassign(&k, NULL, -1, false), ERR_NONE);
+    assert_int_equal(reassign(&k, nullptr, -1, false), ERR_NONE);
     const struct image_partition *p = kit_partition(&k, "t", 0);
     assert_ids(p->replicas, p->replicas_count, 1, 2);
     assert_ids(p->isr, p->isr_count, 1);
@@ -151,7 +151,7 @@ TEST(a_target_without_a_further_replica_goes_on_adding_what_it_names)
     kit_level(&k, LEVEL_REPEATED_MOVES);
     for (int times = 0; times < 2; times++)
         assert_int_equal(reassign(&k, IDS(3, 4), 2, false), ERR_NONE);
-    struct create_partitions c = {SLICE("t"), 2, NULL, -1};
+    struct create_partitions c = {SLICE("t"), 2, nullptr, -1};
     assert_int_equal(KIT_RUN(&k, create_partitions, &c), ERR_NONE);
     assert_int_equal(kit_partition(&k, "t", 1)->replicas_count, 2);
     assert_int_equal(reassign(&k, IDS(3, 2), 2, false), ERR_NONE);
@@ -180,10 +180,10 @@ TEST(a_new_replica_on_a_drained_broker_goes_at_once)
     assert_int_equal(reassign(&k, IDS(1, 4), 2, false), ERR_NONE);
     const struct image_partition *p = kit_partition(&k, "t", 0);
     assert_ids(p->replicas, p->replicas_count, 1, 4, 2);
-    struct create_partitions c = {SLICE("t"), 2, NULL, -1};
+    struct create_partitions c = {SLICE("t"), 2, nullptr, -1};
     assert_int_equal(KIT_RUN(&k, create_partitions, &c), ERR_NONE);
     assert_int_equal(kit_partition(&k, "t", 1)->replicas_count, 2);
-    assert_int_equal(reassign(&k, NULL, -1, false), ERR_NONE);
+    assert_int_equal(reassign(&k, nullptr, -1, false), ERR_NONE);
     p = kit_partition(&k, "t", 0);
     assert_ids(p->replicas, p->replicas_count, 1, 2);
     kit_deinit(&k);
@@ -221,7 +221,7 @@ TEST(a_cancel_keeps_what_was_in_sync_before_the_move_got_a_further_replica)
     assert_int_equal(reassign(&k, IDS(3, 5), 2, false), ERR_NONE);
     assert_int_equal(kit_isr(&k, "t", IDS(1, 3), 2), ERR_NONE);
     assert_int_equal(reassign(&k, IDS(3, 4), 2, false), ERR_NONE);
-    assert_int_equal(reassign(&k, NULL, -1, false), ERR_NONE);
+    assert_int_equal(reassign(&k, nullptr, -1, false), ERR_NONE);
     const struct image_partition *p = kit_partition(&k, "t", 0);
     assert_ids(p->replicas, p->replicas_count, 3, 5, 1, 2);
     kit_deinit(&k);
@@ -236,7 +236,7 @@ TEST(a_replica_that_is_still_being_copied_stays_new_beside_a_further_one)
     assert_int_equal(reassign(&k, IDS(3, 4), 2, false), ERR_NONE);
     const struct image_partition *p = kit_partition(&k, "t", 0);
     assert_ids(p->adding, p->adding_count, 4, 3);
-    assert_int_equal(reassign(&k, NULL, -1, false), ERR_NONE);
+    assert_int_equal(reassign(&k, nullptr, -1, false), ERR_NONE);
     p = kit_partition(&k, "t", 0);
     assert_ids(p->replicas, p->replicas_count, 2, 1);
     kit_deinit(&k);
@@ -250,7 +250,7 @@ TEST(a_move_is_not_cancelled_onto_replicas_out_of_sync)
     assert_int_equal(reassign(&k, IDS(3, 4), 2, false), ERR_NONE);
     assert_int_equal(kit_isr(&k, "t", IDS(1, 3), 2), ERR_NONE);
     assert_int_equal(KIT_FENCE(&k, 1), ERR_NONE);
-    assert_int_equal(reassign(&k, NULL, -1, false), ERR_INVALID_REPLICA_ASSIGNMENT);
+    assert_int_equal(reassign(&k, nullptr, -1, false), ERR_INVALID_REPLICA_ASSIGNMENT);
     kit_deinit(&k);
 }
 
@@ -260,7 +260,7 @@ TEST(wrong_targets_are_refused)
     begin(&k, 3);
     assert_int_equal(reassign(&k, IDS(1, 9), 2, true), ERR_INVALID_REPLICA_ASSIGNMENT);
     assert_int_equal(reassign(&k, IDS(1, 1), 2, true), ERR_INVALID_REPLICA_ASSIGNMENT);
-    assert_int_equal(reassign(&k, NULL, 0, true), ERR_INVALID_REPLICA_ASSIGNMENT);
+    assert_int_equal(reassign(&k, nullptr, 0, true), ERR_INVALID_REPLICA_ASSIGNMENT);
     assert_int_equal(reassign(&k, IDS(1, 2, 3), 3, false), ERR_INVALID_REPLICATION_FACTOR);
     struct alter_reassignment c = {.topic = SLICE("none"), .replicas_count = -1};
     assert_int_equal(KIT_RUN(&k, alter_reassignment, &c), ERR_UNKNOWN_TOPIC_OR_PARTITION);
@@ -332,10 +332,10 @@ TEST(resources_keep_what_is_set_on_them)
     struct slice name = SLICE("consumer.heartbeat.interval.ms");
     assert_int_equal(set(&k, RESOURCE_GROUP, "g", name, SLICE("6000")), ERR_NONE);
     assert_int_equal(
-        group_config_number(kit_image(&k), SLICE("g"), "consumer.heartbeat.interval.ms", NULL),
+        group_config_number(kit_image(&k), SLICE("g"), "consumer.heartbeat.interval.ms", nullptr),
         6000);
     assert_int_equal(
-        group_config_number(kit_image(&k), SLICE("h"), "consumer.heartbeat.interval.ms", NULL),
+        group_config_number(kit_image(&k), SLICE("h"), "consumer.heartbeat.interval.ms", nullptr),
         5000);
     assert_int_equal(set(&k, RESOURCE_GROUP, "g", name, SLICE("0")), ERR_INVALID_CONFIG);
     assert_int_equal(set(&k, RESOURCE_GROUP, "g", SLICE("x"), SLICE("1")), ERR_INVALID_CONFIG);

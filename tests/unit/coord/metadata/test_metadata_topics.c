@@ -202,7 +202,7 @@ static void assert_setting(struct kit *k, const char *name, const char *value)
 {
     const struct image_topic *t = image_find_topic(kit_image(k), SLICE("t"));
     struct slice now = image_topic_config(t, slice_from_text(name));
-    assert_true(value == NULL ? slice_is_null(now) : slice_equals_text(now, value));
+    assert_true(value == nullptr ? slice_is_null(now) : slice_equals_text(now, value));
 }
 
 TEST(blanks_around_an_entry_do_not_keep_it_in_its_list)
@@ -237,21 +237,21 @@ TEST(settings_are_set_deleted_appended_and_subtracted)
     assert_int_equal(alter(&k, "cleanup.policy", CONFIG_SUBTRACT, "delete"), ERR_NONE);
     assert_setting(&k, "cleanup.policy", "compact");
     assert_int_equal(alter(&k, "cleanup.policy", CONFIG_SET, "forever"), ERR_INVALID_CONFIG);
-    assert_int_equal(alter(&k, "cleanup.policy", CONFIG_DELETE, NULL), ERR_NONE);
-    assert_setting(&k, "cleanup.policy", NULL);
+    assert_int_equal(alter(&k, "cleanup.policy", CONFIG_DELETE, nullptr), ERR_NONE);
+    assert_setting(&k, "cleanup.policy", nullptr);
     assert_int_equal(alter(&k, "retention.ms", CONFIG_APPEND, "1"), ERR_INVALID_CONFIG);
     assert_int_equal(alter(&k, "retention.ms", CONFIG_SET, "-2"), ERR_INVALID_CONFIG);
     assert_int_equal(alter(&k, "retention.ms", CONFIG_SET, "soon"), ERR_INVALID_CONFIG);
-    assert_int_equal(alter(&k, "retention.ms", CONFIG_SET, NULL), ERR_INVALID_CONFIG);
+    assert_int_equal(alter(&k, "retention.ms", CONFIG_SET, nullptr), ERR_INVALID_CONFIG);
     assert_int_equal(alter(&k, "no.such", CONFIG_SET, "1"), ERR_INVALID_CONFIG);
-    assert_int_equal(alter(&k, "no.such", CONFIG_DELETE, NULL), ERR_NONE);
+    assert_int_equal(alter(&k, "no.such", CONFIG_DELETE, nullptr), ERR_NONE);
     assert_int_equal(alter(&k, "retention.ms", 9, "1"), ERR_INVALID_REQUEST);
     assert_int_equal(alter(&k, "retention.ms", CONFIG_SET, "5000"), ERR_NONE);
     struct command_config_op all = {SLICE("segment.ms"), CONFIG_SET, SLICE("7")};
     struct alter_configs c = {
         .topic = SLICE("t"), .replace_all = true, .ops = &all, .ops_count = 1};
     assert_int_equal(KIT_RUN(&k, alter_configs, &c), ERR_NONE);
-    assert_setting(&k, "retention.ms", NULL);
+    assert_setting(&k, "retention.ms", nullptr);
     assert_setting(&k, "segment.ms", "7");
     struct create_topic bad = topic("u");
     struct image_config config = {SLICE("retention.ms"), SLICE("x")};
@@ -275,8 +275,8 @@ TEST(a_value_comes_from_the_nearest_layer)
     kit_topic(&k, "t", 1, 1);
     const struct image *img = kit_image(&k);
     const struct image_topic *t = image_find_topic(img, SLICE("t"));
-    struct config_node node = {1, static_hours, NULL};
-    assert_int_equal(topic_config_number(img, t, "retention.ms", NULL), 604800000);
+    struct config_node node = {1, static_hours, nullptr};
+    assert_int_equal(topic_config_number(img, t, "retention.ms", nullptr), 604800000);
     assert_int_equal(topic_config_number(img, t, "retention.ms", &node), 7200000);
     struct command_config_op op = {SLICE("log.retention.ms"), CONFIG_SET, SLICE("99")};
     struct alter_configs c = {.ops = &op, .ops_count = 1};

@@ -33,7 +33,7 @@ static int32_t look_for(struct three *t, int64_t ms)
     for (int64_t end_ms = t->now_ms + ms; t->now_ms < end_ms;) {
         t->now_ms += LOOK_MS;
         const struct voters_member *m = nearness_look(&t->nearness, t->m, 3, t->now_ms);
-        if (m != NULL)
+        if (m != nullptr)
             return m->node_id;
     }
     return -1;
@@ -47,7 +47,7 @@ static int32_t successor_of(int32_t leader_us, int32_t second_us, int32_t third_
 
 TEST(majority_is_as_far_as_its_farthest_voter)
 {
-    assert_int_equal(nearness_majority_us(NULL, 0), 0);
+    assert_int_equal(nearness_majority_us(nullptr, 0), 0);
     assert_int_equal(MAJORITY_US(7), 7);
     assert_int_equal(MAJORITY_US(60, 2), 2);
     assert_int_equal(MAJORITY_US(60, 2, 30), 30);

@@ -24,7 +24,7 @@ static struct voters_change next(const struct voters_member *m, int count, int w
 static void expect(struct voters_change c, enum voters_step step, int32_t node_id)
 {
     assert_int_equal(c.step, step);
-    assert_int_equal(c.member != NULL ? c.member->node_id : -1, node_id);
+    assert_int_equal(c.member != nullptr ? c.member->node_id : -1, node_id);
 }
 
 /* The dead voter is demoted first, because a majority of the voters must be able to decide at each

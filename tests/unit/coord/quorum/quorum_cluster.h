@@ -74,7 +74,7 @@ static inline void forward_done(void *arg, enum error_code err, int64_t index,
         err = ERR_NETWORK_EXCEPTION;
     }
     mutex_lock(&c->lock);
-    if (f->from->q != NULL && f->from->starts == f->starts)
+    if (f->from->q != nullptr && f->from->starts == f->starts)
         quorum_forwarded(f->from->q, f->sequence, err, index, results);
     mutex_unlock(&c->lock);
     free(f);
@@ -97,7 +97,7 @@ static inline void forward(void *arg, int32_t leader_id, int64_t sequence, struc
     mutex_lock(&n->c->lock);
     *f = (struct forwarded){n, n->starts, sequence};
     struct quorum *leader = n->c->nodes[leader_id].q;
-    bool sent = leader != NULL && !is_lost(n, sequence);
+    bool sent = leader != nullptr && !is_lost(n, sequence);
     if (sent)
         quorum_submit_batch(leader, batch, forward_done, f);
     mutex_unlock(&n->c->lock);
@@ -117,7 +117,7 @@ static inline void adopt(void *arg, int fd)
 static inline void cluster_init(struct cluster *c)
 {
     *c = (struct cluster){.dir = "quorum-test-XXXXXX", .cut_off = -1};
-    CHECK(mkdtemp(c->dir) != NULL);
+    CHECK(mkdtemp(c->dir) != nullptr);
     mutex_init(&c->lock);
     for (int i = 0; i < NODES; i++) {
         struct cluster_node *n = &c->nodes[i];
@@ -166,7 +166,7 @@ static inline void node_stop(struct cluster_node *n, bool abrupt)
 {
     mutex_lock(&n->c->lock);
     struct quorum *q = n->q;
-    n->q = NULL;
+    n->q = nullptr;
     mutex_unlock(&n->c->lock);
     if (abrupt)
         quorum_stop_abruptly(q);
@@ -186,7 +186,7 @@ static inline void cluster_deinit(struct cluster *c)
 {
     char command[64];
     for (int i = 0; i < NODES; i++) {
-        if (c->nodes[i].q != NULL)
+        if (c->nodes[i].q != nullptr)
             node_stop(&c->nodes[i], true);
     }
     snprintf(command, sizeof(command), "rm -r %s", c->dir);
@@ -202,14 +202,14 @@ static inline int cluster_leader(struct cluster *c)
         bool agreed = true;
         struct quorum_status s;
         for (int i = 0; i < NODES; i++) {
-            if (c->nodes[i].q == NULL)
+            if (c->nodes[i].q == nullptr)
                 continue;
             quorum_status(c->nodes[i].q, &s);
             if (s.leader)
                 leader = i;
         }
         for (int i = 0; i < NODES && leader >= 0; i++) {
-            if (c->nodes[i].q == NULL)
+            if (c->nodes[i].q == nullptr)
                 continue;
             quorum_status(c->nodes[i].q, &s);
             agreed = agreed && s.formed && s.leader_id == leader;
@@ -231,8 +231,8 @@ struct waiter {
 static inline void waiter_init(struct waiter *w, int missing)
 {
     *w = (struct waiter){.missing = missing};
-    pthread_mutex_init(&w->lock, NULL);
-    pthread_cond_init(&w->cond, NULL);
+    pthread_mutex_init(&w->lock, nullptr);
+    pthread_cond_init(&w->cond, nullptr);
 }
 
 static inline void waiter_done(void *arg, enum error_code err, struct slice value)

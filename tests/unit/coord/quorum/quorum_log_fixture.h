@@ -19,7 +19,7 @@ int rename(const char *from, const char *to)
 {
     int (*real)(const char *, const char *) =
         (int (*)(const char *, const char *))dlsym(RTLD_NEXT, "rename");
-    if (strstr(from, "/open-") == NULL || atomic_load(&closings_fail) <= 0)
+    if (strstr(from, "/open-") == nullptr || atomic_load(&closings_fail) <= 0)
         return real(from, to);
     atomic_fetch_sub(&closings_fail, 1);
     errno = EMFILE;
@@ -64,7 +64,7 @@ static inline struct quorum *log_open(const char *dir)
 static inline void written(struct raft_io_append *req, int status)
 {
     CHECK(status == 0);
-    req->data = NULL;
+    req->data = nullptr;
 }
 
 /* Truncates the log at `index` first and then appends, as libraft does. */
@@ -74,10 +74,10 @@ static inline void write_entries(struct quorum *q, raft_index index, raft_term t
     struct raft_io_append req = {.data = q};
     char bytes[8] = "entry";
     for (unsigned i = 0; i < count; i++)
-        entries[i] = (struct raft_entry){term, RAFT_COMMAND, {bytes, sizeof(bytes)}, NULL};
+        entries[i] = (struct raft_entry){term, RAFT_COMMAND, {bytes, sizeof(bytes)}, nullptr};
     CHECK(q->io.truncate(&q->io, index) == 0);
     CHECK(q->io.append(&q->io, &req, entries, count, written) == 0);
-    while (req.data != NULL)
+    while (req.data != nullptr)
         uv_run(&q->loop, UV_RUN_ONCE);
 }
 
@@ -117,7 +117,7 @@ static inline int end_of(void (*run)(const char *), const char *dir, const char 
     int status;
     pid_t child = fork();
     if (child == 0) {
-        CHECK(freopen(log, "w", stderr) != NULL);
+        CHECK(freopen(log, "w", stderr) != nullptr);
         run(dir);
         _exit(0);
     }

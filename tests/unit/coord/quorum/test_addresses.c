@@ -19,7 +19,7 @@ static struct addresses three(void)
         in[i] = (struct sockaddr_in){.sin_family = AF_INET, .sin_addr = {htonl(i + 1)}};
         found[i] = (struct addrinfo){.ai_addr = (struct sockaddr *)&in[i],
                                      .ai_addrlen = sizeof(in[i]),
-                                     .ai_next = i < 2 ? &found[i + 1] : NULL};
+                                     .ai_next = i < 2 ? &found[i + 1] : nullptr};
     }
     addresses_collect(&a, found);
     return a;

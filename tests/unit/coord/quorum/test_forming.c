@@ -12,9 +12,9 @@ static enum forming_step decide(const struct transport_answer *one,
 {
     struct quorum_answers answers = {0};
     uint64_t mark;
-    if (one != NULL)
+    if (one != nullptr)
         vec_push(&answers.list, *one);
-    if (three != NULL)
+    if (three != nullptr)
         vec_push(&answers.list, *three);
     terms.node_id = 2;
     terms.voters = 3;
@@ -27,12 +27,12 @@ static enum forming_step decide(const struct transport_answer *one,
 TEST(majority_waits_for_the_others)
 {
     struct forming_terms terms = {.wait_ms = 100, .waited_ms = 99};
-    assert_int_equal(decide(NULL, &EMPTY, terms, 0), FORMING_WAITS);
+    assert_int_equal(decide(nullptr, &EMPTY, terms, 0), FORMING_WAITS);
     terms.waited_ms = 100;
-    assert_int_equal(decide(NULL, NULL, terms, 0), FORMING_TOO_FEW);
-    assert_int_equal(decide(NULL, &EMPTY, terms, 0), FORMING_BEGINS);
+    assert_int_equal(decide(nullptr, nullptr, terms, 0), FORMING_TOO_FEW);
+    assert_int_equal(decide(nullptr, &EMPTY, terms, 0), FORMING_BEGINS);
     terms.wait_ms = -1;
-    assert_int_equal(decide(NULL, &EMPTY, terms, 0), FORMING_WAITS);
+    assert_int_equal(decide(nullptr, &EMPTY, terms, 0), FORMING_WAITS);
     assert_int_equal(decide(&EMPTY, &EMPTY, terms, 0), FORMING_BEGINS);
 }
 
@@ -46,7 +46,7 @@ TEST(lowest_voter_chooses_the_mark)
 {
     struct forming_terms terms = {.marked = true};
     struct transport_answer one = {.status = STATUS_EMPTY, .node_id = 1};
-    assert_int_equal(decide(NULL, &EMPTY, terms, 0), FORMING_BEGINS);
+    assert_int_equal(decide(nullptr, &EMPTY, terms, 0), FORMING_BEGINS);
     assert_int_equal(decide(&one, &EMPTY, terms, 0), FORMING_FOLLOWS);
     one.status = STATUS_FORMING;
     one.restored = 7;

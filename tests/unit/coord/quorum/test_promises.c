@@ -60,7 +60,7 @@ TEST(a_vote_that_its_file_lost_is_noticed)
     const char *const files[] = {"raft/metadata1", "raft/metadata2"}; /* libraft reads the newer */
     FOR_EACH (file, files, ARRAY_COUNT(files)) {
         flip(&p, *file, 24 * 8);
-        noticed += damage(&p) != NULL;
+        noticed += damage(&p) != nullptr;
         flip(&p, *file, 24 * 8);
     }
     assert_int_equal(noticed, 1);

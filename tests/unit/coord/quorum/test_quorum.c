@@ -92,7 +92,7 @@ static void arrive_from(struct quorum *q, int32_t node_id, const struct buffer *
     struct slice commands[] = {buffer_slice(command)};
     struct command_batch batch = {.node_id = node_id, .commands = commands, .commands_count = 1};
     command_batch_encode(&bytes, &batch);
-    quorum_submit_batch(q, buffer_slice(&bytes), refused, NULL);
+    quorum_submit_batch(q, buffer_slice(&bytes), refused, nullptr);
     buffer_deinit(&bytes);
 }
 
@@ -346,7 +346,7 @@ static bool has_snapshot(const struct cluster_node *n)
     char pattern[128];
     glob_t found = {0};
     snprintf(pattern, sizeof(pattern), "%s/raft/snapshot-*", n->dir);
-    int rv = glob(pattern, 0, NULL, &found);
+    int rv = glob(pattern, 0, nullptr, &found);
     globfree(&found);
     return rv == 0;
 }
@@ -474,7 +474,7 @@ TEST(pending_commands_get_their_own_results)
     form(&c);
     struct quorum *q = c.nodes[0].q;
     int64_t first = allocate(&c.nodes[0]), block = allocate(&c.nodes[0]) - first;
-    quorum_submit(q, COMMAND(allocate_producer_ids, &ids), WAIT_MS, NULL, NULL);
+    quorum_submit(q, COMMAND(allocate_producer_ids, &ids), WAIT_MS, nullptr, nullptr);
     quorum_begin(q, COMMAND(allocate_producer_ids, &ids), WAIT_MS, &good);
     quorum_begin(q, COMMAND(delete_topic, &nothing), WAIT_MS, &bad);
     assert_int_equal(quorum_wait(&bad), ERR_UNKNOWN_TOPIC_ID);

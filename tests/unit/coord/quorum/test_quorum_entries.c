@@ -131,8 +131,8 @@ TEST(the_last_change_is_committed_before_the_next_one_comes)
     assert_int_equal(parts_count, 1);
 }
 
-static struct raft_server before[] = {{1, NULL, RAFT_VOTER}, {2, NULL, RAFT_VOTER}},
-                          after[] = {{1, NULL, RAFT_VOTER}, {2, NULL, RAFT_STANDBY}};
+static struct raft_server before[] = {{1, nullptr, RAFT_VOTER}, {2, nullptr, RAFT_VOTER}},
+                          after[] = {{1, nullptr, RAFT_VOTER}, {2, nullptr, RAFT_STANDBY}};
 
 /* Returns how many of the entries 11 to 13 node `to` gets. Entry 12 is a configuration change. */
 static unsigned entries_for(raft_id to, struct raft_server *from, struct raft_server *into,

@@ -59,7 +59,7 @@ int open64(const char *path, int flags, ...)
     int mode = va_arg(args, int);
     va_end(args);
     bool fails = created && atomic_exchange(&preparing_fails, false);
-    created = (flags & O_EXCL) != 0 && strstr(path, "/open-") != NULL;
+    created = (flags & O_EXCL) != 0 && strstr(path, "/open-") != nullptr;
     if (!fails)
         return real(path, flags, mode);
     errno = EMFILE;
@@ -75,7 +75,7 @@ DIR *opendir(const char *path)
     if (!atomic_exchange(&listing_fails, false))
         return real(path);
     errno = EMFILE;
-    return NULL;
+    return nullptr;
 }
 
 /* --- These run in a child process, which may die --- */
@@ -138,8 +138,8 @@ static void write_megabytes(struct quorum *q, int count)
     static char bytes[1 << 20];
     struct buffer command = {0};
     struct waiter w = {.missing = count};
-    pthread_mutex_init(&w.lock, NULL);
-    pthread_cond_init(&w.cond, NULL);
+    pthread_mutex_init(&w.lock, nullptr);
+    pthread_cond_init(&w.cond, nullptr);
     command_encode_put_group(
         &command, &(struct put_group){0, -7, SLICE("g"), slice_of(bytes, sizeof(bytes))});
     for (int i = 0; i < count; i++)
@@ -313,7 +313,7 @@ static int failing_open(const char *path, int flags, int mode)
 
 TEST(a_snapshot_that_has_no_descriptors_comes_later)
 {
-    sqlite3_vfs *vfs = sqlite3_vfs_find(NULL);
+    sqlite3_vfs *vfs = sqlite3_vfs_find(nullptr);
     struct place p;
     char path[64];
     struct database *stored;
@@ -321,7 +321,7 @@ TEST(a_snapshot_that_has_no_descriptors_comes_later)
     size_t size;
     place_make(&p);
     snprintf(path, sizeof(path), "%s/metadata.db", p.dir);
-    assert_int_equal(database_open(path, NULL, NULL, &stored), 0);
+    assert_int_equal(database_open(path, nullptr, nullptr, &stored), 0);
     (void)vfs->xSetSystemCall(vfs, "open", (sqlite3_syscall_ptr)failing_open);
     for (int i = 1; i <= 2; i++) { /* the database, and its WAL */
         opens_fail = i;
@@ -334,7 +334,7 @@ TEST(a_snapshot_that_has_no_descriptors_comes_later)
         raft_free(data);
         database_pin_free(pin);
     }
-    (void)vfs->xSetSystemCall(vfs, "open", NULL);
+    (void)vfs->xSetSystemCall(vfs, "open", nullptr);
     database_close(stored);
     place_remove(&p);
 }

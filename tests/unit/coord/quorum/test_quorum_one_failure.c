@@ -22,7 +22,7 @@ static int fail_at;
 
 static bool fails(const char *path)
 {
-    if (run == NULL || strstr(path, "/raft") == NULL || atomic_load(&run->left) < 0 ||
+    if (run == nullptr || strstr(path, "/raft") == nullptr || atomic_load(&run->left) < 0 ||
         atomic_fetch_sub(&run->left, 1) != 0)
         return false;
     atomic_store(&run->failed, true);
@@ -52,7 +52,7 @@ int unlink(const char *path)
 DIR *opendir(const char *path)
 {
     DIR *(*real)(const char *) = (DIR * (*)(const char *)) dlsym(RTLD_NEXT, "opendir");
-    return fails(path) ? NULL : real(path);
+    return fails(path) ? nullptr : real(path);
 }
 
 /* --- These run in a child process --- */
@@ -99,7 +99,7 @@ static void has_it_all(const char *dir)
 
 TEST(no_failed_operation_stalls_the_log_or_moves_an_entry)
 {
-    run = mmap(NULL, sizeof(*run), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    run = mmap(nullptr, sizeof(*run), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     assert_true(run != MAP_FAILED);
     if (access("/dev/shm", W_OK) == 0) /* it makes the many rounds faster */
         assert_int_equal(chdir("/dev/shm"), 0);

@@ -40,8 +40,8 @@ static struct quorum *start(const char *dir, int threshold, int trailing)
 static enum error_code submit(struct quorum *q, struct buffer *command)
 {
     struct waiter w = {.missing = 1};
-    pthread_mutex_init(&w.lock, NULL);
-    pthread_cond_init(&w.cond, NULL);
+    pthread_mutex_init(&w.lock, nullptr);
+    pthread_cond_init(&w.cond, nullptr);
     quorum_submit_in_term(q, 0, buffer_slice(command), WAIT_MS, waiter_done, &w);
     pthread_mutex_lock(&w.lock);
     while (w.missing > 0)
@@ -115,7 +115,7 @@ static void forget(struct quorum *q, int group)
     struct buffer b = {0};
     int slot = image_slot_of(name);
     command_encode_delete_offsets(
-        &b, &(struct delete_offsets){slot, slot_epoch(q, slot), name, NULL, -1});
+        &b, &(struct delete_offsets){slot, slot_epoch(q, slot), name, nullptr, -1});
     assert_int_equal(submit(q, &b), ERR_NONE);
 }
 

@@ -10,7 +10,7 @@ static atomic_bool dies_at_removal;
 /* Replaces libc's unlink(), which libuv calls to remove a closed file. */
 int unlink(const char *path)
 {
-    if (atomic_load(&dies_at_removal) && strstr(path, "/raft/0") != NULL)
+    if (atomic_load(&dies_at_removal) && strstr(path, "/raft/0") != nullptr)
         _exit(0);
     return unlinkat(AT_FDCWD, path, 0);
 }
@@ -27,7 +27,7 @@ static struct {
 static void stored(struct raft_io_snapshot_put *req, int status)
 {
     CHECK(status == 0);
-    req->data = NULL;
+    req->data = nullptr;
 }
 
 static void a_snapshot_comes(const char *dir)
@@ -49,7 +49,7 @@ static void a_snapshot_comes(const char *dir)
     atomic_store(&dies_at_removal, plan.dies);
     atomic_store(&closings_fail, plan.closings_fail);
     CHECK(q->io.snapshot_put(&q->io, 0, &req, &snapshot, stored) == 0);
-    while (req.data != NULL)
+    while (req.data != nullptr)
         uv_run(&q->loop, UV_RUN_ONCE);
     CHECK(!plan.dies && atomic_load(&closings_fail) == 0);
 }
@@ -71,7 +71,7 @@ static FILE *end_open(const char *dir, const char *mode)
     char path[64];
     snprintf(path, sizeof(path), "%s/end", dir);
     FILE *file = fopen(path, mode);
-    CHECK(file != NULL);
+    CHECK(file != nullptr);
     return file;
 }
 

@@ -22,10 +22,11 @@ static ssize_t part_read(void *arg, const char *data, size_t size)
     struct listener *l = arg;
     sqlite3_stmt *row;
     (void)data;
-    assert_int_equal(sqlite3_exec(l->writer, "UPDATE cluster SET value=value+1", NULL, NULL, NULL),
-                     SQLITE_OK);
     assert_int_equal(
-        sqlite3_prepare_v2(l->writer, "PRAGMA wal_checkpoint(TRUNCATE)", -1, &row, NULL),
+        sqlite3_exec(l->writer, "UPDATE cluster SET value=value+1", nullptr, nullptr, nullptr),
+        SQLITE_OK);
+    assert_int_equal(
+        sqlite3_prepare_v2(l->writer, "PRAGMA wal_checkpoint(TRUNCATE)", -1, &row, nullptr),
         SQLITE_OK);
     assert_int_equal(sqlite3_step(row), SQLITE_ROW);
     l->kept += sqlite3_column_int(row, 0);
@@ -44,11 +45,11 @@ TEST(who_reads_slowly_does_not_make_the_wal_grow)
     assert_int_equal(sqlite3_exec(l.writer,
                                   "PRAGMA journal_mode=WAL; CREATE TABLE cluster(key, value);"
                                   "INSERT INTO cluster VALUES('applied_index', 1), ('a', 2)",
-                                  NULL, NULL, NULL),
+                                  nullptr, nullptr, nullptr),
                      SQLITE_OK);
     FILE *out = fopencookie(&l, "w", (cookie_io_functions_t){.write = part_read});
     assert_non_null(out);
-    setvbuf(out, NULL, _IONBF, 0);
+    setvbuf(out, nullptr, _IONBF, 0);
     assert_int_equal(sql_run(dir, "SELECT * FROM cluster", false, out), 0);
     fclose(out);
     assert_true(l.written > 2);
@@ -72,7 +73,7 @@ static ssize_t failing_pread(int fd, void *data, size_t size, off_t position)
 TEST(a_page_that_cannot_be_read_is_an_error_and_not_zeros)
 {
     char dir[] = "/tmp/test-sql-XXXXXX", path[64], command[64];
-    sqlite3_vfs *vfs = sqlite3_vfs_find(NULL);
+    sqlite3_vfs *vfs = sqlite3_vfs_find(nullptr);
     sqlite3 *db;
     assert_non_null(mkdtemp(dir));
     snprintf(path, sizeof(path), "%s/metadata.db", dir);
@@ -80,7 +81,7 @@ TEST(a_page_that_cannot_be_read_is_an_error_and_not_zeros)
     assert_int_equal(sqlite3_exec(db,
                                   "CREATE TABLE cluster(key, value);"
                                   "INSERT INTO cluster VALUES('applied_index', 1), ('a', 2)",
-                                  NULL, NULL, NULL),
+                                  nullptr, nullptr, nullptr),
                      SQLITE_OK);
     sqlite3_close(db);
     (void)vfs->xSetSystemCall(vfs, "pread", (sqlite3_syscall_ptr)failing_pread);
@@ -95,18 +96,18 @@ TEST(a_page_that_cannot_be_read_is_an_error_and_not_zeros)
 
 TEST(keys_of_users_are_not_shown)
 {
-    char dir[] = "/tmp/test-sql-XXXXXX", path[64], command[64], *text = NULL;
+    char dir[] = "/tmp/test-sql-XXXXXX", path[64], command[64], *text = nullptr;
     size_t size;
     sqlite3 *db;
     assert_non_null(mkdtemp(dir));
     snprintf(path, sizeof(path), "%s/metadata.db", dir);
     assert_int_equal(sqlite3_open(path, &db), SQLITE_OK);
-    assert_int_equal(sqlite3_exec(db, database_schema, NULL, NULL, NULL), SQLITE_OK);
+    assert_int_equal(sqlite3_exec(db, database_schema, nullptr, nullptr, nullptr), SQLITE_OK);
     assert_int_equal(
         sqlite3_exec(db,
                      "INSERT INTO cluster VALUES('applied_index', 1);"
                      "INSERT INTO users VALUES('alice', 2, 4096, 'SALT', 'KEY', 'KEY')",
-                     NULL, NULL, NULL),
+                     nullptr, nullptr, nullptr),
         SQLITE_OK);
     sqlite3_close(db);
     FILE *out = open_memstream(&text, &size);

@@ -71,7 +71,7 @@ static inline int disk_sync(void *arg, struct fs_file file)
     if (!f->deaf) {
         buffer_clear(&f->bytes);
         uint8_t *to = buffer_reserve(&f->bytes, (size_t)st.st_size + 1);
-        f->bytes.size = (size_t)fs_real.read(NULL, file, to, (size_t)st.st_size, 0);
+        f->bytes.size = (size_t)fs_real.read(nullptr, file, to, (size_t)st.st_size, 0);
     }
     pthread_mutex_unlock(&disk.lock);
     return err;
@@ -82,14 +82,14 @@ static inline int journal_setup(void **state)
     int rc = replicas_setup(state);
     folder_in_memory();
     memset(&disk, 0, sizeof(disk));
-    pthread_mutex_init(&disk.lock, NULL);
+    pthread_mutex_init(&disk.lock, nullptr);
     disk.fs = gate.fs;
     disk.fs.open = disk_open;
     disk.fs.sync = disk_sync;
     fail_once_over(&disk.fs);
     for (int i = 0; i < 2; i++) {
         snprintf(folders[i], sizeof(folders[i]), "%s/%c", test_folder, 'a' + i);
-        assert_int_equal(fs_real.make_dir(NULL, folders[i]), 0);
+        assert_int_equal(fs_real.make_dir(nullptr, folders[i]), 0);
         disk.dirs[i] = folders[i];
     }
     disk.options = (struct replicas_options){.node_id = ME,
@@ -143,23 +143,23 @@ static inline int lose(void *arg, const char *name)
     snprintf(path, sizeof(path), "%s/%s", (const char *)arg, name);
     assert_int_equal(stat(path, &st), 0);
     if (S_ISDIR(st.st_mode))
-        return fs_real.list(NULL, path, lose, path);
+        return fs_real.list(nullptr, path, lose, path);
     struct durable *f = durable_of(st.st_ino);
     f->deaf = false;
-    if (strstr(name, ".log") == NULL && strcmp(name, JOURNAL_FILE) != 0)
+    if (strstr(name, ".log") == nullptr && strcmp(name, JOURNAL_FILE) != 0)
         return 0;
-    assert_int_equal(fs_real.open(NULL, path, FS_WRITE, &file), 0);
-    assert_int_equal(fs_real.truncate(NULL, file, 0), 0);
-    assert_int_equal(fs_real.truncate(NULL, file, st.st_size), 0);
+    assert_int_equal(fs_real.open(nullptr, path, FS_WRITE, &file), 0);
+    assert_int_equal(fs_real.truncate(nullptr, file, 0), 0);
+    assert_int_equal(fs_real.truncate(nullptr, file, st.st_size), 0);
     assert_int_equal(fs_write_at(&fs_real, file, f->bytes.data, f->bytes.size, 0), 0);
-    fs_real.close(NULL, file);
+    fs_real.close(nullptr, file);
     return 0;
 }
 
 static inline void lose_power(struct replicas *rs)
 {
     die(rs);
-    assert_int_equal(fs_real.list(NULL, test_folder, lose, test_folder), 0);
+    assert_int_equal(fs_real.list(nullptr, test_folder, lose, test_folder), 0);
 }
 
 static inline const char *in_first(const char *name)
@@ -228,7 +228,7 @@ static inline bool is_flushing(struct replica *r)
 static inline void hold_next(struct replica *r)
 {
     mutex_lock(&r->lock);
-    if (r->partition != NULL)
+    if (r->partition != nullptr)
         log_hold_appends(partition_log(r->partition), true);
     mutex_unlock(&r->lock);
 }

@@ -171,7 +171,7 @@ JOURNAL_TEST(a_reader_gets_the_same_bytes_from_memory_and_from_the_file)
     struct file_range file = read_from(r, end - 2, memory.range.size - 1).range;
     assert_null(file.bytes);
     assert_int_equal(
-        fs_real.read(NULL, (struct fs_file){file.fd}, bytes, sizeof(bytes), file.position),
+        fs_real.read(nullptr, (struct fs_file){file.fd}, bytes, sizeof(bytes), file.position),
         memory.range.size);
     file.release(file.owner);
     file = read_from(r, 0, HELD_PIECE_BYTES).range; /* it begins before what is held */
@@ -322,7 +322,7 @@ JOURNAL_TEST(a_backup_gets_them_from_the_journal)
     assert_int_equal(copy_end(with_journal()), end);
     die(rs);
     assert_int_equal(copy_end(with_journal()), end);
-    lose_power(NULL);
+    lose_power(nullptr);
     assert_int_equal(copy_end(with_journal()), end);
 }
 
@@ -336,10 +336,10 @@ JOURNAL_TEST(a_backup_goes_on_behind_a_hole)
     assert_int_equal(stat(in_first("t-0/00000000000000000000.log"), &st), 0);
     int64_t end = three_held(rs, leader(rs, 0));
     die(rs);
-    assert_int_equal(fs_real.open(NULL, in_first("t-0/00000000000000000000.log"), FS_WRITE, &file),
-                     0);
+    assert_int_equal(
+        fs_real.open(nullptr, in_first("t-0/00000000000000000000.log"), FS_WRITE, &file), 0);
     assert_int_equal(fs_write_at(&fs_real, file, (char[8]){0}, 8, st.st_size - 8), 0);
-    fs_real.close(NULL, file);
+    fs_real.close(nullptr, file);
     assert_int_equal(copy_end(with_journal()), end);
 }
 

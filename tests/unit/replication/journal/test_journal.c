@@ -16,7 +16,7 @@ static int stop_at_first(void *arg, const struct journal_entry *entry)
 /* Whether the journal has batches that the segments lack. */
 static int has_more(const struct fs *fs, const char *dir)
 {
-    return journal_each_lacking(fs, dir, stop_at_first, NULL);
+    return journal_each_lacking(fs, dir, stop_at_first, nullptr);
 }
 
 JOURNAL_TEST(one_sync_makes_the_appends_of_all_partitions_durable)
@@ -202,14 +202,14 @@ JOURNAL_TEST(a_new_segment_is_taken_beyond_that_limit)
 static int is_ours(void *arg, const char *name)
 {
     (void)arg;
-    return strstr(name, "journal") != NULL;
+    return strstr(name, "journal") != nullptr;
 }
 
 static bool owner_is_plain(void)
 {
     char *text;
     assert_int_equal(fs_read_text(&fs_real, in_first("meta.properties"), &text, 4096), 0);
-    bool plain = strstr(text, "\nnode.id=1\n") != NULL;
+    bool plain = strstr(text, "\nnode.id=1\n") != nullptr;
     free(text);
     return plain;
 }
@@ -221,10 +221,10 @@ JOURNAL_TEST(a_clean_stop_leaves_nothing_of_it)
     replicas_note_cluster(rs, SLICE("some-cluster"));
     assert_false(owner_is_plain());
     replicas_close(rs);
-    lose_power(NULL);
+    lose_power(nullptr);
     assert_true(owner_is_plain());
-    assert_int_equal(fs_real.list(NULL, folders[0], is_ours, NULL), 0);
-    assert_int_equal(fs_real.list(NULL, in_first("t-0"), is_ours, NULL), 0);
+    assert_int_equal(fs_real.list(nullptr, folders[0], is_ours, nullptr), 0);
+    assert_int_equal(fs_real.list(nullptr, in_first("t-0"), is_ours, nullptr), 0);
     rs = start();
     assert_false(replicas_disk_is_new(rs));
     assert_whole(rs, 0, end);
@@ -421,7 +421,7 @@ JOURNAL_TEST(a_failed_sync_of_a_segment_keeps_its_entries)
     int64_t other_end = acked(rs, leader(rs, 1));
     replicas_close(rs);
     assert_false(owner_is_plain());
-    lose_power(NULL);
+    lose_power(nullptr);
     rs = start();
     assert_whole(rs, 0, end);
     assert_whole(rs, 1, other_end);
@@ -462,11 +462,11 @@ static void flip(int64_t position)
 {
     struct fs_file file;
     uint8_t byte;
-    assert_int_equal(fs_real.open(NULL, in_first(JOURNAL_FILE), FS_WRITE, &file), 0);
-    assert_int_equal(fs_real.read(NULL, file, &byte, 1, position), 1);
+    assert_int_equal(fs_real.open(nullptr, in_first(JOURNAL_FILE), FS_WRITE, &file), 0);
+    assert_int_equal(fs_real.read(nullptr, file, &byte, 1, position), 1);
     byte ^= 4;
     assert_int_equal(fs_write_at(&fs_real, file, &byte, 1, position), 0);
-    fs_real.close(NULL, file);
+    fs_real.close(nullptr, file);
 }
 
 /* The doubt outlives another crash. */
@@ -584,10 +584,10 @@ static int open_beside_a_node(void *arg, const char *path, enum fs_open_mode mod
                               struct fs_file *file)
 {
     static char mark[FS_PATH_MAX];
-    if (strstr(path, JOURNAL_FILE) != NULL && mark[0] != '\0')
+    if (strstr(path, JOURNAL_FILE) != nullptr && mark[0] != '\0')
         assert_int_equal(fs_put_text(&fs_real, mark, ""), 0);
     int err = fs_real.open(arg, path, mode, file);
-    if (err == 0 && strstr(path, LOG_MARK_SUFFIX) != NULL) {
+    if (err == 0 && strstr(path, LOG_MARK_SUFFIX) != nullptr) {
         char left[FS_PATH_MAX];
         snprintf(mark, sizeof(mark), "%s", path);
         snprintf(left, sizeof(left), "%s/t-0/%020lld" LOG_LEFT_SUFFIX, folders[0],
@@ -677,7 +677,7 @@ JOURNAL_TEST(no_single_failure_loses_what_was_acknowledged)
             fail_once_at(step, FAIL_ERRORS[kind / 2]);
             int64_t end = a_life(rs, kind % 2);
             failed = fail_once_end();
-            lose_power(NULL);
+            lose_power(nullptr);
             rs = start();
             assert_true(end == 0 || report_of(rs, 0).condition == LOG_WHOLE);
             assert_true(report_of(rs, 0).end_offset >= end);

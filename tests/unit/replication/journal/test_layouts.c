@@ -68,12 +68,12 @@ static int remove_if_named(void *ending, const char *name)
 {
     char path[FS_PATH_MAX + 300];
     snprintf(path, sizeof(path), "%s/%s", in_first("t-0"), name);
-    return strstr(name, ending) != NULL ? unlink(path) : 0;
+    return strstr(name, ending) != nullptr ? unlink(path) : 0;
 }
 
 static void lose_name(const char *ending)
 {
-    assert_int_equal(fs_real.list(NULL, in_first("t-0"), remove_if_named, (void *)ending), 0);
+    assert_int_equal(fs_real.list(nullptr, in_first("t-0"), remove_if_named, (void *)ending), 0);
 }
 
 static void assert_epochs(const char *expected)
@@ -182,7 +182,7 @@ JOURNAL_TEST(a_power_cut_may_take_any_names)
         for (size_t i = 0; i < ARRAY_COUNT(names); i++)
             if (lost & (1 << i))
                 lose_name(names[i]);
-        assert_int_equal(journal_each_lacking(&fs_real, folders[0], is_nothing, NULL),
+        assert_int_equal(journal_each_lacking(&fs_real, folders[0], is_nothing, nullptr),
                          (lost & 31) != 0 ? -ESTALE : 0);
         lose_power(start());
         rs = start();
@@ -383,7 +383,7 @@ static const char *unreadable;
 
 static int open_but_one(void *arg, const char *path, enum fs_open_mode mode, struct fs_file *file)
 {
-    bool fails = strstr(path, unreadable) != NULL && access(path, F_OK) == 0;
+    bool fails = strstr(path, unreadable) != nullptr && access(path, F_OK) == 0;
     return fails ? -EIO : disk_open(arg, path, mode, file);
 }
 

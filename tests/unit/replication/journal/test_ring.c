@@ -163,7 +163,7 @@ TEST(a_later_version_is_not_taken_for_damage)
 
 TEST(only_blocks_of_the_newest_commit_may_be_missing)
 {
-    assert_true(journal_is_whole(4, NULL, 0));
+    assert_true(journal_is_whole(4, nullptr, 0));
     assert_true(journal_is_whole(4, (struct journal_numbers[]){{6, 6}, {4, 4}, {5, 5}, {5, 5}}, 4));
     assert_false(journal_is_whole(4, (struct journal_numbers[]){{6, 6}, {4, 4}}, 2));
     assert_false(journal_is_whole(4, (struct journal_numbers[]){{5, 5}, {6, 6}}, 2));

@@ -63,7 +63,7 @@ static struct fault_file *synced_file(const char *path)
 
 static int fault_open(void *arg, const char *path, enum fs_open_mode mode, struct fs_file *file)
 {
-    int err = fs_real.open(NULL, path, mode, file);
+    int err = fs_real.open(nullptr, path, mode, file);
     (void)arg;
     if (err == 0) {
         CHECK(file->fd < FILES_MAX);
@@ -75,14 +75,14 @@ static int fault_open(void *arg, const char *path, enum fs_open_mode mode, struc
 static void fault_close(void *arg, struct fs_file file)
 {
     (void)arg;
-    fs_real.close(NULL, file);
+    fs_real.close(nullptr, file);
 }
 
 static int64_t fault_read(void *arg, struct fs_file file, void *out, size_t size, int64_t position)
 {
     (void)arg;
-    int64_t got =
-        faults.read_error != 0 ? faults.read_error : fs_real.read(NULL, file, out, size, position);
+    int64_t got = faults.read_error != 0 ? faults.read_error
+                                         : fs_real.read(nullptr, file, out, size, position);
     faults.bytes_read += MAX(got, (int64_t)0);
     return got;
 }
@@ -94,16 +94,17 @@ static int fault_write(void *arg, struct fs_file file, const struct iovec *parts
     faults.writes++;
     if (faults.write_error != 0) {
         struct iovec half = {parts[0].iov_base, parts[0].iov_len / 2};
-        assert_int_equal(fs_real.write(NULL, file, &half, 1, position), 0);
+        assert_int_equal(fs_real.write(nullptr, file, &half, 1, position), 0);
         return faults.write_error;
     }
-    return fs_real.write(NULL, file, parts, count, position);
+    return fs_real.write(nullptr, file, parts, count, position);
 }
 
 static int fault_truncate(void *arg, struct fs_file file, int64_t size)
 {
     (void)arg;
-    return faults.truncate_error != 0 ? faults.truncate_error : fs_real.truncate(NULL, file, size);
+    return faults.truncate_error != 0 ? faults.truncate_error
+                                      : fs_real.truncate(nullptr, file, size);
 }
 
 static int fault_sync(void *arg, struct fs_file file)
@@ -112,7 +113,7 @@ static int fault_sync(void *arg, struct fs_file file)
     faults.syncs++;
     if (faults.sync_error != 0)
         return faults.sync_error;
-    synced_file(faults.files[file.fd].path)->size_synced = fs_real.size(NULL, file);
+    synced_file(faults.files[file.fd].path)->size_synced = fs_real.size(nullptr, file);
     return 0;
 }
 
@@ -120,14 +121,14 @@ static int fault_sync_dir(void *arg, const char *path)
 {
     (void)arg;
     faults.dir_syncs++;
-    return faults.sync_error != 0 ? faults.sync_error : fs_real.sync_dir(NULL, path);
+    return faults.sync_error != 0 ? faults.sync_error : fs_real.sync_dir(nullptr, path);
 }
 
 static int fault_rename(void *arg, const char *from, const char *to)
 {
     (void)arg;
     synced_file(to)->size_synced = synced_file(from)->size_synced;
-    return fs_real.rename(NULL, from, to);
+    return fs_real.rename(nullptr, from, to);
 }
 
 /* Simulates a power cut: the file loses the bytes that were appended after its last sync. */
@@ -137,16 +138,16 @@ static inline int lose_unsynced(void *arg, const char *name)
     (void)arg;
     snprintf(path, sizeof(path), "%s/%s", test_folder, name);
     struct fs_file file;
-    assert_int_equal(fs_real.open(NULL, path, FS_WRITE, &file), 0);
-    int64_t size = fs_real.size(NULL, file);
-    assert_int_equal(fs_real.truncate(NULL, file, MIN(size, synced_file(path)->size_synced)), 0);
-    fs_real.close(NULL, file);
+    assert_int_equal(fs_real.open(nullptr, path, FS_WRITE, &file), 0);
+    int64_t size = fs_real.size(nullptr, file);
+    assert_int_equal(fs_real.truncate(nullptr, file, MIN(size, synced_file(path)->size_synced)), 0);
+    fs_real.close(nullptr, file);
     return 0;
 }
 
 static inline void power_cut(void)
 {
-    assert_int_equal(fs_real.list(NULL, test_folder, lose_unsynced, NULL), 0);
+    assert_int_equal(fs_real.list(nullptr, test_folder, lose_unsynced, nullptr), 0);
 }
 
 static int folder_setup(void **state)
@@ -193,7 +194,7 @@ static inline struct strays strays_of(bool remove)
     struct strays strays = {.remove = remove};
     char parent[FS_PATH_MAX];
     fs_folder_of(test_folder, parent);
-    assert_int_equal(fs_real.list(NULL, parent, stray_found, &strays), 0);
+    assert_int_equal(fs_real.list(nullptr, parent, stray_found, &strays), 0);
     return strays;
 }
 
@@ -305,7 +306,7 @@ static inline void read_all(struct log *log, int64_t from, int32_t bytes_max)
         assert_int_equal(log_read(log, from, &limits, &out), ERR_NONE);
         assert_true(out.range.size > 0);
         uint8_t *bytes = malloc((size_t)out.range.size);
-        assert_int_equal(fs_real.read(NULL, (struct fs_file){out.range.fd}, bytes,
+        assert_int_equal(fs_real.read(nullptr, (struct fs_file){out.range.fd}, bytes,
                                       (size_t)out.range.size, out.range.position),
                          out.range.size);
         struct slice batch, rest = slice_of(bytes, (size_t)out.range.size);

@@ -64,7 +64,7 @@ static struct content read_content(struct log *log)
         assert_int_equal(log_read(log, at, &limits, &read), ERR_NONE);
         assert_true(read.range.size > 0);
         uint8_t *bytes = malloc((size_t)read.range.size);
-        assert_int_equal(fs_real.read(NULL, (struct fs_file){read.range.fd}, bytes,
+        assert_int_equal(fs_real.read(nullptr, (struct fs_file){read.range.fd}, bytes,
                                       (size_t)read.range.size, read.range.position),
                          read.range.size);
         struct slice batch, rest = slice_of(bytes, (size_t)read.range.size);
@@ -96,7 +96,7 @@ static int compact(struct log *log, int64_t now_ms)
 {
     struct compact_stats stats;
     struct compaction *c = compaction_begin(log, &options, now_ms, log_end_offset(log));
-    if (c == NULL)
+    if (c == nullptr)
         return -ENOENT;
     int err = compaction_map(c);
     while (err == 0 && (err = compaction_clean(c)) > 0)
@@ -189,7 +189,7 @@ LOG_TEST(a_segment_that_grows_by_compaction_loses_its_old_values_too)
     batch_builder_deinit(&b);
     buffer_deinit(&bytes);
     assert_int_equal(log_roll(log, log_end_offset(log), 1000), ERR_NONE);
-    append_key(log, 1, NULL);
+    append_key(log, 1, nullptr);
     for (int i = 0; i < 10; i++) /* the two segments do not fit into one */
         append_key(log, 2, "filler");
     roll_and_compact(log, 5000);
@@ -202,7 +202,7 @@ LOG_TEST(purges_are_remembered_and_a_lost_note_errs_on_the_safe_side)
     struct log_config config = compacted();
     struct log *log = filled(&config);
     char path[FS_PATH_MAX];
-    int64_t tombstone = append_key(log, 1, NULL);
+    int64_t tombstone = append_key(log, 1, nullptr);
     roll_and_compact(log, 5000);
     options.keeps_tombstones = true;
     roll_and_compact(log, 9000);
@@ -244,7 +244,7 @@ LOG_TEST(tombstones_stay_for_a_while)
     struct log_config config = compacted();
     struct log *log = open_new(&config);
     append_key(log, 1, "old");
-    int64_t tombstone = append_key(log, 1, NULL);
+    int64_t tombstone = append_key(log, 1, nullptr);
     for (int i = 0; i < 60; i++)
         append_key(log, 2, "a value that takes some room");
     flush_all(log);
@@ -268,7 +268,7 @@ LOG_TEST(a_tombstone_never_goes_in_the_round_that_first_sees_it)
 {
     struct log_config config = compacted();
     struct log *log = open_new(&config);
-    int64_t tombstone = append_key(log, 1, NULL);
+    int64_t tombstone = append_key(log, 1, nullptr);
     for (int64_t now_ms = 5000; now_ms <= 9000; now_ms += 2000) {
         append_key(log, 2, "value");
         log->cleaned_offset = now_ms == 7000 ? 0 : log->cleaned_offset;
@@ -365,10 +365,10 @@ LOG_TEST(the_longest_delays_do_not_wrap_around)
     struct log_read read;
     struct batch_header h;
     uint8_t head[BATCH_HEADER_SIZE];
-    append_key(log, 1, NULL);
+    append_key(log, 1, nullptr);
     roll_and_compact(log, 5000);
     assert_int_equal(log_read(log, 0, &limits, &read), ERR_NONE);
-    assert_int_equal(fs_real.read(NULL, (struct fs_file){read.range.fd}, head, sizeof(head), 0),
+    assert_int_equal(fs_real.read(nullptr, (struct fs_file){read.range.fd}, head, sizeof(head), 0),
                      sizeof(head));
     read.range.release(read.range.owner);
     assert_int_equal(batch_header_decode(slice_of(head, sizeof(head)), &h), 0);
@@ -443,9 +443,9 @@ LOG_TEST(damage_is_found_and_nothing_is_lost)
     segment_path(log->segments.items[1], ".log", path);
     struct fs_file file;
     uint8_t bad = 0xff;
-    assert_int_equal(fs_real.open(NULL, path, FS_WRITE, &file), 0);
+    assert_int_equal(fs_real.open(nullptr, path, FS_WRITE, &file), 0);
     assert_int_equal(fs_write_at(&fs_real, file, &bad, 1, 75), 0);
-    fs_real.close(NULL, file);
+    fs_real.close(nullptr, file);
     size_t segments = log->segments.count;
     assert_int_equal(compact(log, 5000), -EBADMSG);
     assert_int_equal(log->segments.count, segments);
@@ -465,7 +465,7 @@ LOG_TEST(readers_of_old_segments_are_not_disturbed)
     assert_int_equal(log_read(log, 0, &limits, &read), ERR_NONE);
     assert_int_equal(compact(log, 5000), 0);
     struct fs_file file = {read.range.fd};
-    assert_int_equal(fs_real.read(NULL, file, bytes, sizeof(bytes), read.range.position),
+    assert_int_equal(fs_real.read(nullptr, file, bytes, sizeof(bytes), read.range.position),
                      sizeof(bytes));
     assert_int_equal(batch_header_decode(slice_of(bytes, sizeof(bytes)), &h), 0);
     assert_int_equal(h.base_offset, 0);
@@ -477,7 +477,7 @@ LOG_TEST(readers_of_old_segments_are_not_disturbed)
 
 static int count_left_over(void *arg, const char *name)
 {
-    *(int *)arg += strstr(name, ".cleaned") != NULL || strstr(name, "compaction") != NULL;
+    *(int *)arg += strstr(name, ".cleaned") != nullptr || strstr(name, "compaction") != nullptr;
     return 0;
 }
 
@@ -526,7 +526,7 @@ static bool fails_at(int at, int error, int *old)
     log = reopen(&config, false, 100);
     *old += is_old_or_new(log, &before, active);
     int left_over = 0;
-    assert_int_equal(fs_real.list(NULL, test_folder, count_left_over, &left_over), 0);
+    assert_int_equal(fs_real.list(nullptr, test_folder, count_left_over, &left_over), 0);
     assert_int_equal(left_over, 0);
     err = compact(log, 5000);
     assert_true(err == 0 || err == -ENOENT);
@@ -609,7 +609,7 @@ static void put_note(const struct log *log, const char *without)
     log_path(log, COMPACT_SWAP_FILE, path);
     snprintf(text, sizeof(text), "0\n0 %lld 0\n", (long long)log_active(log)->base_offset);
     assert_int_equal(fs_write_text(&fs_real, path, text), 0);
-    if (without != NULL)
+    if (without != nullptr)
         assert_int_equal(unlink(without), 0);
 }
 
@@ -619,7 +619,7 @@ LOG_TEST(a_note_whose_new_segment_is_gone_removes_nothing)
     struct log *log = filled(&config);
     struct content before = read_content(log);
     config.cleaned_offset = log_active(log)->base_offset; /* gaps below it are not damage */
-    put_note(log, NULL);
+    put_note(log, nullptr);
     log_close(log);
     log = reopen(&config, true, 100);
     struct content after = read_content(log);

@@ -51,7 +51,7 @@ EPOCHS_TEST(writes_kafkas_format_and_reads_it_back)
     assert_int_equal(e.entries.count, 2);
     assert_int_equal(epochs_at(&e, 6399), 0);
     assert_int_equal(epochs_at(&e, 6400), 3);
-    assert_int_equal(epochs_latest(&e, NULL), 3);
+    assert_int_equal(epochs_latest(&e, nullptr), 3);
 }
 
 EPOCHS_TEST(answers_the_largest_epoch_not_above_the_asked)
@@ -103,7 +103,7 @@ EPOCHS_TEST(a_change_that_cannot_be_stored_did_not_happen)
         assert_true(epochs_truncate_end(&e, 5) < 0);
         assert_true(epochs_clear(&e) < 0);
         faults.write_error = faults.sync_error = 0;
-        assert_int_equal(epochs_latest(&e, NULL), 2);
+        assert_int_equal(epochs_latest(&e, nullptr), 2);
         assert_int_equal(e.entries.count, 2);
         assert_file("0\n2\n1 0\n2 10\n");
     }

@@ -70,9 +70,10 @@ static int take_file(void *arg, const char *name)
     struct file *file = &folder->files[folder->count++];
     snprintf(file->name, sizeof(file->name), "%s", name);
     snprintf(path, sizeof(path), "%s/%s", test_folder, name);
-    assert_int_equal(fs_real.open(NULL, path, FS_READ, &in), 0);
-    file->bytes.size = (size_t)fs_real.read(NULL, in, buffer_reserve(&file->bytes, 4096), 4096, 0);
-    fs_real.close(NULL, in);
+    assert_int_equal(fs_real.open(nullptr, path, FS_READ, &in), 0);
+    file->bytes.size =
+        (size_t)fs_real.read(nullptr, in, buffer_reserve(&file->bytes, 4096), 4096, 0);
+    fs_real.close(nullptr, in);
     return 0;
 }
 
@@ -80,7 +81,7 @@ static void stop(struct log *log, struct folder *folder)
 {
     assert_int_equal(flush(log), ERR_NONE);
     assert_int_equal(log_checkpoint(log), ERR_NONE);
-    assert_int_equal(fs_real.list(NULL, test_folder, take_file, folder), 0);
+    assert_int_equal(fs_real.list(nullptr, test_folder, take_file, folder), 0);
 }
 
 static void put(const char *name, struct slice bytes)
@@ -88,10 +89,10 @@ static void put(const char *name, struct slice bytes)
     char path[FS_PATH_MAX];
     struct fs_file out;
     snprintf(path, sizeof(path), "%s/%s", test_folder, name);
-    assert_int_equal(fs_real.open(NULL, path, FS_CREATE_NEW, &out), 0);
+    assert_int_equal(fs_real.open(nullptr, path, FS_CREATE_NEW, &out), 0);
     if (bytes.size > 0)
         assert_int_equal(fs_write_at(&fs_real, out, bytes.data, bytes.size, 0), 0);
-    fs_real.close(NULL, out);
+    fs_real.close(nullptr, out);
 }
 
 /* --- Its answers --- */
@@ -130,7 +131,7 @@ static uint32_t read_one(struct log *log, int64_t offset)
     ((struct segment *)read.range.owner)->suspect |= rc < 0;
     size_t size = MIN(sizeof(bytes), (size_t)read.range.size);
     assert_int_equal(
-        fs_real.read(NULL, (struct fs_file){read.range.fd}, bytes, size, read.range.position),
+        fs_real.read(nullptr, (struct fs_file){read.range.fd}, bytes, size, read.range.position),
         size);
     read.range.release(read.range.owner);
     return rc < 0 ? 0 : crc32c(0, bytes, size);
@@ -242,9 +243,9 @@ static void try_damage(const struct file *file, struct slice bytes, int64_t at, 
     snprintf(doing, sizeof(doing), "%s size=%zu at=%d bit=%d stop=%d", file->name, bytes.size,
              (int)at, bit, how);
     assert_int_equal(partition_folder_remove(&fs_real, test_folder), 0);
-    assert_int_equal(fs_real.make_dir(NULL, test_folder), 0);
+    assert_int_equal(fs_real.make_dir(nullptr, test_folder), 0);
     FOR_EACH (other, whole.files, whole.count)
-        if (other != file || bytes.data != NULL)
+        if (other != file || bytes.data != nullptr)
             put(other->name, other == file ? bytes : buffer_slice(&other->bytes));
     (void)strays_of(true);
     faults.synced_count = 0;
@@ -253,7 +254,7 @@ static void try_damage(const struct file *file, struct slice bytes, int64_t at, 
     /* Without a summary, nothing may tell whether a single batch or the epochs' file is right. */
     bool unsure = strcmp(file->name, LOG_EPOCHS_FILE) == 0;
     EXPECT(err == ERR_NONE || ((records || unsure) && err == ERR_CORRUPT_MESSAGE));
-    if (log == NULL)
+    if (log == nullptr)
         return;
     assert_int_equal(log_restore(log, START, 0), ERR_NONE);
     /* After a crash, an older log start stays until the leader tells its own. */
@@ -293,7 +294,7 @@ static void damage_in_each_way(struct file *file, int how, int step)
 LOG_TEST(no_damage_to_one_file_gives_a_wrong_answer)
 {
     char in_memory[] = "/dev/shm/millrace-log-XXXXXX"; /* it makes many thousands of files */
-    if (mkdtemp(in_memory) != NULL && rmdir(test_folder) == 0)
+    if (mkdtemp(in_memory) != nullptr && rmdir(test_folder) == 0)
         snprintf(test_folder, sizeof(test_folder), "%s", in_memory);
     config = small_segments();
     config.segment_bytes = 800;
@@ -315,7 +316,7 @@ LOG_TEST(no_damage_to_one_file_gives_a_wrong_answer)
     assert_true(log->segments.count >= 3 && !log->recovery.reindexed);
     ask(log, &right);
     log_close(log);
-    int step = getenv("EVERY_BIT") != NULL ? 1 : 67;
+    int step = getenv("EVERY_BIT") != nullptr ? 1 : 67;
     FOR_EACH (file, whole.files, whole.count)
         for (int how = 0; how < 3 && strcmp(file->name, LOG_METADATA_FILE) != 0; how++)
             damage_in_each_way(file, how, strcmp(file->name, LOG_EPOCHS_FILE) == 0 ? 1 : step);

@@ -15,8 +15,8 @@ static int cache_setup(void **state)
     for (int i = 0; i < (int)ARRAY_COUNT(files); i++) {
         struct fs_file file;
         files[i] = (struct cached_file){.file = FS_FILE_NONE};
-        assert_int_equal(fs_real.open(NULL, path_of(i), FS_CREATE, &file), 0);
-        fs_real.close(NULL, file);
+        assert_int_equal(fs_real.open(nullptr, path_of(i), FS_CREATE, &file), 0);
+        fs_real.close(nullptr, file);
     }
     return rc;
 }
@@ -155,7 +155,7 @@ static pthread_t sync_begin(void *(*syncs)(void *), int64_t takes_ms)
     acquire(0);
     file_cache_wrote(faults.fs.files, &files[0]);
     file_cache_release(faults.fs.files, &files[0]);
-    assert_int_equal(pthread_create(&thread, NULL, syncs, NULL), 0);
+    assert_int_equal(pthread_create(&thread, nullptr, syncs, nullptr), 0);
     assert_true(rest_for(&began, 60000));
     return thread;
 }
@@ -166,7 +166,7 @@ static void hears_of_the_error_of(void *(*syncs)(void *))
     acquire(0);
     int err = file_cache_settle(faults.fs.files, &files[0]);
     rest_end(&goes_on);
-    pthread_join(thread, NULL);
+    pthread_join(thread, nullptr);
     file_cache_release(faults.fs.files, &files[0]);
     assert_int_equal(err, -EIO);
 }
@@ -187,9 +187,9 @@ CACHE_TEST(a_removed_file_is_closed_by_the_thread_that_syncs_it)
     struct fs_file file = files[0].file;
     file_cache_remove(faults.fs.files, &files[0]);
     files[0] = (struct cached_file){.file = FS_FILE_NONE}; /* as if it were freed */
-    bool kept_open = fs_real.size(NULL, file) >= 0;
+    bool kept_open = fs_real.size(nullptr, file) >= 0;
     rest_end(&goes_on);
-    pthread_join(thread, NULL);
+    pthread_join(thread, nullptr);
     assert_true(kept_open);
     assert_int_equal(files[0].error, 0);
     assert_int_equal(file_cache_open_count(faults.fs.files), 1); /* the other file */
@@ -209,7 +209,7 @@ static void write_and_read(void *first)
         CHECK(fs_write_at(&fs_real, files[i].file, &i, 1, 0) == 0);
         if (n % 5 == 0)
             file_cache_wrote(small, &files[i]);
-        CHECK(fs_real.read(NULL, files[i].file, &found, 1, 0) == 1 && found == i);
+        CHECK(fs_real.read(nullptr, files[i].file, &found, 1, 0) == 1 && found == i);
         file_cache_release(small, &files[i]);
     }
 }
@@ -230,7 +230,7 @@ CACHE_TEST(threads_use_files_while_others_are_evicted)
     for (uintptr_t i = 0; i < THREADS; i++)
         assert_int_equal(thread_start(&threads[i], &FLUSH, "user", write_and_read, (void *)i), 0);
     FOR_EACH (thread, threads, THREADS)
-        pthread_join(*thread, NULL);
+        pthread_join(*thread, nullptr);
     assert_in_range(file_cache_open_count(small), 0, 2);
     FOR_EACH (f, files, ARRAY_COUNT(files)) {
         assert_true(f->error == 0 && (f->file.fd >= 0 || !f->dirty));

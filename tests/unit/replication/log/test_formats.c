@@ -16,19 +16,19 @@ static const char *path_of(const char *name)
 static void put(const char *name, struct slice bytes)
 {
     struct fs_file file;
-    assert_int_equal(fs_real.open(NULL, path_of(name), FS_CREATE, &file), 0);
+    assert_int_equal(fs_real.open(nullptr, path_of(name), FS_CREATE, &file), 0);
     assert_int_equal(fs_write_at(&fs_real, file, bytes.data, bytes.size, 0), 0);
-    fs_real.close(NULL, file);
+    fs_real.close(nullptr, file);
 }
 
 static void check(const char *name, struct slice bytes)
 {
     uint8_t found[256];
     struct fs_file file;
-    assert_int_equal(fs_real.open(NULL, path_of(name), FS_READ, &file), 0);
-    assert_int_equal(fs_real.read(NULL, file, found, sizeof(found), 0), bytes.size);
+    assert_int_equal(fs_real.open(nullptr, path_of(name), FS_READ, &file), 0);
+    assert_int_equal(fs_real.read(nullptr, file, found, sizeof(found), 0), bytes.size);
     assert_memory_equal(found, bytes.data, bytes.size);
-    fs_real.close(NULL, file);
+    fs_real.close(nullptr, file);
 }
 
 static void an_index_of(int key_size, struct slice bytes, const struct index_entry entries[2])

@@ -9,7 +9,7 @@ struct dirent *readdir(DIR *dir)
 {
     struct dirent *(*real)(DIR *) = (struct dirent * (*)(DIR *)) dlsym(RTLD_NEXT, "readdir");
     struct dirent *entry = real(dir);
-    if (entry != NULL)
+    if (entry != nullptr)
         errno = ENOMEM;
     return entry;
 }
@@ -24,24 +24,24 @@ LOG_TEST(reads_short_only_at_the_end_and_writes_all_parts)
     char path[512], out[16] = "";
     struct fs_file file;
     path_of("a", path);
-    assert_int_equal(fs_real.open(NULL, path, FS_READ, &file), -ENOENT);
+    assert_int_equal(fs_real.open(nullptr, path, FS_READ, &file), -ENOENT);
     assert_int_equal(file.fd, -1);
-    assert_int_equal(fs_real.open(NULL, path, FS_CREATE_NEW, &file), 0);
+    assert_int_equal(fs_real.open(nullptr, path, FS_CREATE_NEW, &file), 0);
     struct iovec parts[] = {{"abc", 3}, {"", 0}, {"defg", 4}};
-    assert_int_equal(fs_real.write(NULL, file, parts, 3, 2), 0);
-    assert_int_equal(fs_real.size(NULL, file), 9);
-    assert_int_equal(fs_real.read(NULL, file, out, 4, 4), 4);
+    assert_int_equal(fs_real.write(nullptr, file, parts, 3, 2), 0);
+    assert_int_equal(fs_real.size(nullptr, file), 9);
+    assert_int_equal(fs_real.read(nullptr, file, out, 4, 4), 4);
     assert_memory_equal(out, "cdef", 4);
-    assert_int_equal(fs_real.read(NULL, file, out, 16, 7), 2);
-    assert_int_equal(fs_real.read(NULL, file, out, 16, 50), 0);
-    assert_int_equal(fs_real.truncate(NULL, file, 3), 0);
-    assert_int_equal(fs_real.size(NULL, file), 3);
-    assert_int_equal(fs_real.sync(NULL, file), 0);
-    fs_real.close(NULL, file);
-    assert_int_equal(fs_real.open(NULL, path, FS_CREATE_NEW, &file), -EEXIST);
-    assert_int_equal(fs_real.remove(NULL, path), 0);
-    assert_int_equal(fs_real.remove(NULL, path), -ENOENT);
-    assert_true(fs_real.free_bytes(NULL, test_folder) > 0);
+    assert_int_equal(fs_real.read(nullptr, file, out, 16, 7), 2);
+    assert_int_equal(fs_real.read(nullptr, file, out, 16, 50), 0);
+    assert_int_equal(fs_real.truncate(nullptr, file, 3), 0);
+    assert_int_equal(fs_real.size(nullptr, file), 3);
+    assert_int_equal(fs_real.sync(nullptr, file), 0);
+    fs_real.close(nullptr, file);
+    assert_int_equal(fs_real.open(nullptr, path, FS_CREATE_NEW, &file), -EEXIST);
+    assert_int_equal(fs_real.remove(nullptr, path), 0);
+    assert_int_equal(fs_real.remove(nullptr, path), -ENOENT);
+    assert_true(fs_real.free_bytes(nullptr, test_folder) > 0);
 }
 
 static int collect(void *arg, const char *name)
@@ -58,23 +58,23 @@ LOG_TEST(lists_in_byte_order_until_told_to_stop)
         path_of(names[i], path);
         assert_int_equal(fs_write_text(&fs_real, path, "x"), 0);
     }
-    assert_int_equal(fs_real.list(NULL, test_folder, collect, seen), 7);
+    assert_int_equal(fs_real.list(nullptr, test_folder, collect, seen), 7);
     assert_string_equal(seen, "Bac");
     path_of("none", path);
-    assert_int_equal(fs_real.list(NULL, path, collect, seen), -ENOENT);
+    assert_int_equal(fs_real.list(nullptr, path, collect, seen), -ENOENT);
 }
 
 LOG_TEST(folders_are_made_once)
 {
     char path[512];
     path_of("folder", path);
-    assert_int_equal(fs_real.make_dir(NULL, path), 0);
-    assert_int_equal(fs_real.make_dir(NULL, path), 0);
-    assert_int_equal(fs_real.sync_dir(NULL, path), 0);
-    assert_int_equal(fs_real.remove(NULL, path), 0);
+    assert_int_equal(fs_real.make_dir(nullptr, path), 0);
+    assert_int_equal(fs_real.make_dir(nullptr, path), 0);
+    assert_int_equal(fs_real.sync_dir(nullptr, path), 0);
+    assert_int_equal(fs_real.remove(nullptr, path), 0);
     assert_int_equal(fs_write_text(&fs_real, path, ""), 0);
-    assert_int_equal(fs_real.make_dir(NULL, path), -ENOTDIR);
-    assert_true(fs_real.sync_dir(NULL, path) < 0);
+    assert_int_equal(fs_real.make_dir(nullptr, path), -ENOTDIR);
+    assert_true(fs_real.sync_dir(nullptr, path) < 0);
 }
 
 LOG_TEST(a_text_is_old_or_new_never_half)

@@ -76,9 +76,9 @@ LOG_TEST(disorder_is_not_added_and_not_loaded)
     add(30, 300);
     assert_int_equal(index_store(&ix), 0);
     struct fs_file file;
-    assert_int_equal(fs_real.open(NULL, ix.path, FS_WRITE, &file), 0);
+    assert_int_equal(fs_real.open(nullptr, ix.path, FS_WRITE, &file), 0);
     assert_int_equal(fs_write_at(&fs_real, file, "\0\0\0\5", 4, 8), 0);
-    fs_real.close(NULL, file);
+    fs_real.close(nullptr, file);
     assert_int_equal(index_load(&ix, true), -EBADMSG);
     assert_int_equal(truncate(ix.path, 23), 0);
     assert_int_equal(index_load(&ix, false), -EBADMSG);

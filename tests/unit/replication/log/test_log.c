@@ -142,7 +142,7 @@ LOG_TEST(full_disk_refuses_appends_until_there_is_room)
         assert_int_equal(append_spec(log, spec, 0, &offset), ERR_KAFKA_STORAGE_ERROR);
     faults.write_error = 0;
     struct fs_file file = log_active(log)->log.file;
-    assert_int_equal(fs_real.size(NULL, file), size); /* the torn write was cut off */
+    assert_int_equal(fs_real.size(nullptr, file), size); /* the torn write was cut off */
     read_all(log, 0, 10000);
     assert_int_equal(append_spec(log, spec, 0, &offset), ERR_NONE);
     assert_int_equal(offset, 3);
@@ -300,7 +300,7 @@ LOG_TEST(an_epoch_is_durable_with_its_first_record)
     assert_int_equal(faults.syncs + faults.dir_syncs, syncs + dir_syncs);
     log_close(log);
     log = reopen(&config, false, 5);
-    assert_int_equal(log_latest_epoch(log, NULL), 3); /* epoch 6 had no record */
+    assert_int_equal(log_latest_epoch(log, nullptr), 3); /* epoch 6 had no record */
     append(log, 1, 7);
     assert_int_equal(flush(log), ERR_NONE);
     log_close(log);
@@ -395,7 +395,7 @@ LOG_TEST(follower_takes_batches_with_gaps_epochs_and_a_partial_tail)
     assert_int_equal(log_append_as_follower(log, slice_of(bytes.data, bytes.size - 10), 0),
                      ERR_NONE);
     assert_int_equal(log_end_offset(log), offset - 2);
-    assert_int_equal(log_latest_epoch(log, NULL), 2);
+    assert_int_equal(log_latest_epoch(log, nullptr), 2);
     assert_int_equal(log_epoch_at(log, 59), 0);
     assert_int_equal(log_epoch_at(log, 60), 1);
     assert_true(log->segments.count > 3);

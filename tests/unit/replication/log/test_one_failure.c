@@ -157,7 +157,7 @@ static int clean_stop(struct world *w, int64_t unused)
 static int open_log(struct world *w, int64_t clean)
 {
     log_close(w->log);
-    w->log = NULL;
+    w->log = nullptr;
     return log_open(test_folder, &faults.fs, &w->config, UUID_ZERO, clean != 0, w->recovery_point,
                     1000, &w->log);
 }
@@ -167,14 +167,14 @@ static int lose_index(void *arg, const char *name)
     char path[200];
     (void)arg;
     snprintf(path, sizeof(path), "%s/%s", test_folder, name);
-    return strstr(name, ".index") != NULL ? unlink(path) : 0;
+    return strstr(name, ".index") != nullptr ? unlink(path) : 0;
 }
 
 static int lose_indexes(struct world *w, int64_t unused)
 {
     (void)w;
     (void)unused;
-    return fs_real.list(NULL, test_folder, lose_index, NULL);
+    return fs_real.list(nullptr, test_folder, lose_index, nullptr);
 }
 
 /* Simulates a crash in the middle of writing a batch. */
@@ -296,18 +296,18 @@ static void run(struct world *w, const struct step *step)
     for (int tries = 0; (err = step->run(w, step->arg)) != 0; tries++) {
         assert_true(tries < 3);
         assert_int_not_equal(err, ERR_CORRUPT_MESSAGE); /* the replica would be fetched again */
-        if (w->log == NULL || !log_is_failed(w->log))
+        if (w->log == nullptr || !log_is_failed(w->log))
             continue;
         w->recovery_point = log_tell_recovery_point(w->log); /* a checkpoint is written first */
         assert_int_equal(open_log(w, 0), ERR_NONE);
     }
-    if (w->log != NULL)
+    if (w->log != nullptr)
         w->recovery_point = log_tell_recovery_point(w->log);
 }
 
 static void run_all(struct world *w, const struct step *steps)
 {
-    for (int i = 0; i < STEPS_MAX && steps[i].run != NULL; i++)
+    for (int i = 0; i < STEPS_MAX && steps[i].run != nullptr; i++)
         run(w, &steps[i]);
 }
 
@@ -333,7 +333,7 @@ static bool try(const struct protocol *p, int at, int error, char **expected)
     run_all(&w, p->tried);
     bool failed = fail_once_end();
     run_all(&w, p->after);
-    if (*expected == NULL)
+    if (*expected == nullptr)
         *expected = describe(w.log);
     snprintf(when, sizeof(when), "%s, error %d at operation %d", p->name, -error, at);
     check(w.log, *expected, when);
@@ -349,7 +349,7 @@ static bool try(const struct protocol *p, int at, int error, char **expected)
 FAIL_ONCE_TEST(one_failed_operation_changes_nothing_in_the_end)
 {
     FOR_EACH (p, PROTOCOLS, (ptrdiff_t)ARRAY_COUNT(PROTOCOLS)) {
-        char *expected = NULL;
+        char *expected = nullptr;
         assert_false(try(p, -1, 0, &expected));
         for (size_t i = 0; i < ARRAY_COUNT(FAIL_ERRORS); i++) {
             int at = 0;

@@ -27,7 +27,7 @@ static enum error_code open_canceled(int reads, bool clean, int64_t recovery_poi
     enum error_code err =
         log_open(test_folder, &faults.fs, &config, UUID_ZERO, clean, recovery_point, 0, &log);
     faults.fs.read = fault_read;
-    assert_true(err == ERR_NONE ? log != NULL : log == NULL);
+    assert_true(err == ERR_NONE ? log != nullptr : log == nullptr);
     log_close(log);
     return err;
 }
@@ -88,7 +88,7 @@ static void assert_whole(bool clean, int64_t recovery_point, int64_t end_offset,
     assert_int_equal(log_last_stable_offset(log, end_offset), end_offset);
     log_each_aborted(log, 0, end_offset, count_aborted, &found);
     assert_int_equal(found, aborted);
-    assert_int_equal(log_latest_epoch(log, NULL), (aborted - 1) / 8);
+    assert_int_equal(log_latest_epoch(log, nullptr), (aborted - 1) / 8);
     assert_int_equal(log_producer_last_offset(log, 100 + aborted - 1), end_offset - 2);
     read_all(log, 0, 1000);
     log_close(log);
@@ -112,7 +112,7 @@ static int remove_indexes(void *arg, const char *name)
     char path[512];
     (void)arg;
     snprintf(path, sizeof(path), "%s/%s", test_folder, name);
-    return strstr(name, "index") != NULL ? unlink(path) : 0;
+    return strstr(name, "index") != nullptr ? unlink(path) : 0;
 }
 
 LOG_TEST(damaged_indexes_are_not_half_made_anew_by_a_canceled_opening)
@@ -121,7 +121,7 @@ LOG_TEST(damaged_indexes_are_not_half_made_anew_by_a_canceled_opening)
     int aborted = make_log(&end), reads = 0;
     enum error_code err = ERR_OPERATION_NOT_ATTEMPTED;
     for (; err == ERR_OPERATION_NOT_ATTEMPTED; reads++) {
-        assert_int_equal(fs_real.list(NULL, test_folder, remove_indexes, NULL), 0);
+        assert_int_equal(fs_real.list(nullptr, test_folder, remove_indexes, nullptr), 0);
         err = open_canceled(reads, true, end);
         assert_whole(reads % 2 == 0, end, end, aborted);
     }

@@ -19,9 +19,9 @@ static int64_t get_size(const char *name)
     char path[512];
     struct fs_file file;
     file_path(name, path);
-    assert_int_equal(fs_real.open(NULL, path, FS_READ, &file), 0);
-    int64_t size = fs_real.size(NULL, file);
-    fs_real.close(NULL, file);
+    assert_int_equal(fs_real.open(nullptr, path, FS_READ, &file), 0);
+    int64_t size = fs_real.size(nullptr, file);
+    fs_real.close(nullptr, file);
     return size;
 }
 
@@ -30,9 +30,9 @@ static void put_bytes(const char *name, const void *bytes, size_t size, int64_t 
     char path[512];
     struct fs_file file;
     file_path(name, path);
-    assert_int_equal(fs_real.open(NULL, path, FS_CREATE, &file), 0);
+    assert_int_equal(fs_real.open(nullptr, path, FS_CREATE, &file), 0);
     assert_int_equal(fs_write_at(&fs_real, file, bytes, size, position), 0);
-    fs_real.close(NULL, file);
+    fs_real.close(nullptr, file);
 }
 
 static enum error_code try_open(const struct log_config *config, bool clean, int64_t recovery_point)
@@ -60,9 +60,9 @@ LOG_TEST(every_torn_length_is_cut_to_the_last_whole_batch)
     char path[512];
     struct fs_file file;
     file_path(FIRST ".log", path);
-    assert_int_equal(fs_real.open(NULL, path, FS_READ, &file), 0);
-    assert_int_equal(fs_real.read(NULL, file, bytes, sizeof(bytes), 0), size);
-    fs_real.close(NULL, file);
+    assert_int_equal(fs_real.open(nullptr, path, FS_READ, &file), 0);
+    assert_int_equal(fs_real.read(nullptr, file, bytes, sizeof(bytes), 0), size);
+    fs_real.close(nullptr, file);
     for (int64_t torn = whole; torn < size; torn += 3) {
         for (int zeros = 0; zeros < 2; zeros++) {
             set_size(FIRST ".log", 0);
@@ -258,7 +258,7 @@ LOG_TEST(clean_open_finds_the_same)
     log = reopen(&config, true, 200);
     assert_int_equal(log_end_offset(log), 200);
     assert_int_equal(log_flushed_end_offset(log), 200);
-    assert_int_equal(log_latest_epoch(log, NULL), 2);
+    assert_int_equal(log_latest_epoch(log, nullptr), 2);
     int64_t at;
     assert_int_equal(log_max_timestamp(log, &at), 1100);
     struct batch_header h = {.producer_id = 5, .base_sequence = 198, .last_offset_delta = 1};
@@ -339,7 +339,7 @@ static int no_descriptor_for_snapshots(void *arg, const char *path, enum fs_open
                                        struct fs_file *file)
 {
     *file = FS_FILE_NONE;
-    return strstr(path, ".snapshot") != NULL ? -EMFILE : faults.fs.open(arg, path, mode, file);
+    return strstr(path, ".snapshot") != nullptr ? -EMFILE : faults.fs.open(arg, path, mode, file);
 }
 
 /* The log may no longer have the batches that a snapshot knows of. */
@@ -424,7 +424,7 @@ LOG_TEST(a_cut_in_a_compacted_gap_leaves_no_epoch_behind_the_end)
     assert_int_equal(log_append_as_follower(log, buffer_slice(&bytes), 0), ERR_NONE);
     assert_int_equal(log_truncate(log, 5, 1000), ERR_NONE);
     assert_int_equal(log_end_offset(log), 2);
-    assert_int_equal(log_latest_epoch(log, NULL), 1);
+    assert_int_equal(log_latest_epoch(log, nullptr), 1);
     buffer_deinit(&bytes);
     log_close(log);
 }

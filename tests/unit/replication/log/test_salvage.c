@@ -38,11 +38,11 @@ static void flip(int64_t segment, int64_t position, int bit)
 {
     struct fs_file file;
     uint8_t byte;
-    assert_int_equal(fs_real.open(NULL, segment_file(segment), FS_WRITE, &file), 0);
-    assert_int_equal(fs_real.read(NULL, file, &byte, 1, position), 1);
+    assert_int_equal(fs_real.open(nullptr, segment_file(segment), FS_WRITE, &file), 0);
+    assert_int_equal(fs_real.read(nullptr, file, &byte, 1, position), 1);
     byte ^= (uint8_t)(1 << bit);
     assert_int_equal(fs_write_at(&fs_real, file, &byte, 1, position), 0);
-    fs_real.close(NULL, file);
+    fs_real.close(nullptr, file);
 }
 
 struct sum {
@@ -56,9 +56,9 @@ static int add_size(void *arg, const char *name)
     char path[FS_PATH_MAX + 300];
     struct fs_file file;
     snprintf(path, sizeof(path), "%s/%s", sum->dir, name);
-    assert_int_equal(fs_real.open(NULL, path, FS_READ, &file), 0);
-    sum->bytes += fs_real.size(NULL, file);
-    fs_real.close(NULL, file);
+    assert_int_equal(fs_real.open(nullptr, path, FS_READ, &file), 0);
+    sum->bytes += fs_real.size(nullptr, file);
+    fs_real.close(nullptr, file);
     return 0;
 }
 
@@ -68,7 +68,7 @@ static int64_t bytes_aside(void)
     struct sum sum = {strays.last, 0};
     assert_true(strays.count <= 1);
     if (strays.count > 0)
-        assert_int_equal(fs_real.list(NULL, strays.last, add_size, &sum), 0);
+        assert_int_equal(fs_real.list(nullptr, strays.last, add_size, &sum), 0);
     return sum.bytes;
 }
 

@@ -311,10 +311,10 @@ LOG_TEST(a_broken_index_is_read_anew_from_the_log)
     for (int size = 1; size <= 35; size += 34) { /* a torn entry, then an invalid one */
         struct fs_file file;
         uint8_t junk[35] = {0xff};
-        assert_int_equal(fs_real.open(NULL, path, FS_WRITE, &file), 0);
-        assert_int_equal(fs_real.truncate(NULL, file, 0), 0);
+        assert_int_equal(fs_real.open(nullptr, path, FS_WRITE, &file), 0);
+        assert_int_equal(fs_real.truncate(nullptr, file, 0), 0);
         assert_int_equal(fs_write_at(&fs_real, file, junk, size == 1 ? 1 : 34, 0), 0);
-        fs_real.close(NULL, file);
+        fs_real.close(nullptr, file);
         log = reopen(&config, true, 19);
         assert_string_equal(aborted(log, 0, 19), "8@4 9@8 ");
         log_close(log);
@@ -347,7 +347,7 @@ static int cutting_sync(void *arg, struct fs_file file)
 {
     int64_t offset = cut.offset;
     int err = fault_sync(arg, file);
-    if (offset >= 0 && strstr(faults.files[file.fd].path, ".timeindex") != NULL) {
+    if (offset >= 0 && strstr(faults.files[file.fd].path, ".timeindex") != nullptr) {
         cut.offset = -1;
         assert_int_equal(log_truncate(cut.log, offset, 1000), ERR_NONE);
     }

@@ -106,7 +106,7 @@ static void assert_range(struct share_range r, int64_t first_offset, int64_t end
 
 TEST(acquiring_and_renewing_are_not_stored)
 {
-    struct queue q = queue_of(rules_default(), 10, NULL);
+    struct queue q = queue_of(rules_default(), 10, nullptr);
     take(&q, 4);
     answer(&q, 0, 3, SHARE_RENEW);
     assert_false(share_update_is_due(&q.sp));
@@ -128,7 +128,7 @@ TEST(backoff_doubles_up_to_its_limit_and_adds_at_most_a_fifth)
     struct share_rules rules = rules_default();
     rules.backoff_ms = 1000;
     rules.backoff_ms_max = 5000;
-    struct queue q = queue_of(rules, 1, NULL);
+    struct queue q = queue_of(rules, 1, nullptr);
     FOR_EACH (least_ms, LEAST_MS, ARRAY_COUNT(LEAST_MS)) {
         assert_int_equal(take(&q, 1), 0);
         answer(&q, 0, 0, SHARE_RELEASE);
@@ -158,7 +158,7 @@ TEST(backoff_ends_at_the_limit_after_the_clock_is_set_back)
 {
     struct share_rules rules = rules_default();
     rules.backoff_ms = rules.backoff_ms_max = 5000;
-    struct queue q = queue_of(rules, 1, NULL);
+    struct queue q = queue_of(rules, 1, nullptr);
     q.time.wall_ms += 1000 * HOUR_MS;
     assert_int_equal(take(&q, 1), 0);
     answer(&q, 0, 0, SHARE_RELEASE);
@@ -271,7 +271,7 @@ TEST(spans_are_bounded_and_all_records_go_out_in_the_end)
     struct share_rules rules = rules_default();
     rules.backoff_ms = rules.backoff_ms_max = HOUR_MS;
     rules.locks_max = 100;
-    struct queue q = queue_of(rules, 5000, NULL);
+    struct queue q = queue_of(rules, 5000, nullptr);
     share_set_room(&q.sp, 1000);
     for (int hours = 0; share_figures(&q.sp, q.log_end).lag > 0; hours++) {
         assert_in_range(hours, 0, 6);
@@ -288,7 +288,7 @@ TEST(spans_are_bounded_and_all_records_go_out_in_the_end)
 
 TEST(redrive_below_the_start_stores_what_lies_between)
 {
-    struct queue q = queue_of(rules_default(), 11, NULL);
+    struct queue q = queue_of(rules_default(), 11, nullptr);
     take(&q, 11);
     answer(&q, 0, 9, SHARE_REJECT);
     store(&q);
