@@ -12,15 +12,15 @@
 
 /* The pasted names allow only the right question in each place. */
 #define STATE(what, deleted, backup, restore, mirror)                                              \
-    _Static_assert(Q1_##deleted && Q2_##backup && Q3_##restore && Q4_##mirror, "no "               \
-                                                                               "answer: " what);
+    static_assert(Q1_##deleted && Q2_##backup && Q3_##restore && Q4_##mirror, "no "                \
+                                                                              "answer: " what);
 #define Q1_DELETED_TOPIC(text) (sizeof("" text) > 1)
 #define Q2_BACKUP(text)        (sizeof("" text) > 1)
 #define Q3_RESTORE(text)       (sizeof("" text) > 1)
 #define Q4_MIRROR(text)        (sizeof("" text) > 1)
 
 #define OF_TABLE_STATE       STATE
-#define OF_TABLE_WITH(table) _Static_assert(TABLE_##table < TABLES_COUNT, "");
+#define OF_TABLE_WITH(table) static_assert(TABLE_##table < TABLES_COUNT, "");
 #define OF_SUBSYSTEM_STATE   STATE
 #define OF_SUBSYSTEM_NO_STATE
 

@@ -16,7 +16,6 @@
 #pragma once
 
 #include <errno.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/arena.h"

@@ -1,7 +1,6 @@
 /* The console's files inside the binary. web/pack.py writes the table at build time. */
 #pragma once
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct web_file {

@@ -4,8 +4,6 @@
  */
 #pragma once
 
-#include <stdbool.h>
-
 /* Whether the program was called by the name of one of Kafka's tools. */
 bool kafka_names_know(const char *program);
 /* `argv` is that of main(). Returns the exit status. */

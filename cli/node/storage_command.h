@@ -2,8 +2,6 @@
  * no format step, so only `random-uuid` and `format --add-scram` do anything. */
 #pragma once
 
-#include <stdbool.h>
-
 /* Whether the program was called by that name. */
 bool storage_command_is(const char *program);
 /* `argv` is that of main(). Returns the exit status. */

@@ -9,7 +9,6 @@
  */
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum recall_cause { RECALL_DEMOTION = 1, RECALL_OVERDUE = 2 };

@@ -162,7 +162,7 @@ void database_roll_back(struct database *s);
 void database_has_room(const struct database *s, bool told);
 
 /* Stops the process, because the database must not lack anything. */
-void database_fail(sqlite3 *db, const char *what) __attribute__((noreturn));
+[[noreturn]] void database_fail(sqlite3 *db, const char *what);
 /* Prepare and run our own statements on our own data. An error stops the process. */
 sqlite3_stmt *database_prepare(sqlite3 *db, const char *sql);
 bool database_step(sqlite3 *db, sqlite3_stmt *statement);

@@ -20,7 +20,7 @@ enum error_code query_run(const char *path, const char *sql, struct buffer *out,
 
 /* The main function of QUERY_PROGRAM. `is_secret` says which of the brokers' settings read as
  * NULL. */
-_Noreturn void query_serve(const char *path, bool (*is_secret)(struct slice name));
+[[noreturn]] void query_serve(const char *path, bool (*is_secret)(struct slice name));
 
 /* For query_process.c: does the work of query_run() in this process, without a limit of time. */
 enum error_code query_answer(const char *path, const char *sql,

@@ -5,7 +5,6 @@
 #include <ifaddrs.h>
 #include <limits.h>
 #include <netinet/in.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <string.h>
 #include <unistd.h>
@@ -25,7 +24,7 @@ void addresses_collect(struct addresses *out, const struct addrinfo *found)
 }
 
 #define PORT_POSITION offsetof(struct sockaddr_in, sin_port)
-_Static_assert(PORT_POSITION == offsetof(struct sockaddr_in6, sin6_port), "one place for both");
+static_assert(PORT_POSITION == offsetof(struct sockaddr_in6, sin6_port), "one place for both");
 
 void addresses_add(struct addresses *a, const struct addresses *more, int32_t port)
 {

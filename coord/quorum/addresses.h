@@ -6,7 +6,6 @@
 #pragma once
 
 #include <netdb.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/socket.h>
 

@@ -10,7 +10,6 @@
 #include <errno.h>
 #include <linux/aio_abi.h>
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>

@@ -6,7 +6,6 @@
 #include <limits.h>
 #include <raft.h>
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>

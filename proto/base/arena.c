@@ -13,7 +13,7 @@ struct arena_block {
     struct arena_block *next;
     size_t size;
     size_t used;
-    _Alignas(16) uint8_t bytes[];
+    alignas(16) uint8_t bytes[];
 };
 
 void arena_init(struct arena *a, size_t limit_bytes)

@@ -20,7 +20,7 @@
     __extension__({                                                                                \
         if (0)                                                                                     \
             (void)((a)wins(b));                                                                    \
-        __typeof__(0 ? (a) : (b)) first_##n = (a), second_##n = (b);                               \
+        typeof(0 ? (a) : (b)) first_##n = (a), second_##n = (b);                                   \
         first_##n wins second_##n ? first_##n : second_##n;                                        \
     })
 
@@ -35,7 +35,7 @@
     } while (0)
 
 /* Logs the broken invariant and aborts. */
-void check_failed(const char *condition, const char *file, int line) __attribute__((noreturn));
+[[noreturn]] void check_failed(const char *condition, const char *file, int line);
 
 /* Like malloc, calloc, realloc and strdup, but they never return NULL: they abort when there is no
  * memory. If a peer controls the size, check it against a limit first. */

@@ -2,7 +2,6 @@
 #include "proto/base/crc32c.h"
 
 #include <pthread.h>
-#include <stdbool.h>
 #include <string.h>
 
 #define POLY 0x82f63b78u

@@ -1,7 +1,6 @@
 /* Lists of node ids, such as a partition's replicas or its ISR. */
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 static inline bool ids_contain(const int32_t *ids, int count, int32_t id)

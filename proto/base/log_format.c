@@ -1,7 +1,6 @@
 /* Takes the facts of a log line apart, and writes them as text, logfmt or JSON. */
 #include "proto/base/log_format.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>

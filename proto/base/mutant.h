@@ -8,8 +8,6 @@
  */
 #pragma once
 
-#include <stdbool.h>
-
 #if defined(MILLRACE_MUTANTS)
 extern int mutant_active; /* an enum mutant; 0: none */
 #define MUTANT(n) (mutant_active == (n))

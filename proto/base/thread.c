@@ -18,8 +18,8 @@
 struct thread_role NET = {"net"}, QUORUM = {"quorum"}, FLUSH = {"flush"},
                    BACKGROUND = {"background"};
 
-static _Thread_local struct thread_role *role_now;
-static _Thread_local int brief_locks;
+static thread_local struct thread_role *role_now;
+static thread_local int brief_locks;
 
 struct thread_start_arg {
     struct thread_role *role;

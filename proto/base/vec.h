@@ -69,5 +69,5 @@
 /* FOR_EACH (item, array, count): `item` points to each element in turn. If count <= 0, there is
  * none. */
 #define FOR_EACH(item, array, n)                                                                   \
-    for (__typeof__(*(array)) *item = (array), *item##_end_ = (n) > 0 ? item + (n) : item;         \
+    for (typeof(*(array)) *item = (array), *item##_end_ = (n) > 0 ? item + (n) : item;             \
          item < item##_end_; item++)

@@ -5,8 +5,8 @@
 
 #include "proto/base/thread.h"
 
-static _Thread_local struct waiting_hook *hook_now;
-static _Thread_local int allowed;
+static thread_local struct waiting_hook *hook_now;
+static thread_local int allowed;
 
 void waiting_set_hook(struct waiting_hook *hook)
 {

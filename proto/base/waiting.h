@@ -4,8 +4,6 @@
  */
 #pragma once
 
-#include <stdbool.h>
-
 /* Releases a thread's brief lock while that thread waits. */
 struct waiting_hook {
     void (*unlock)(struct waiting_hook *hook);

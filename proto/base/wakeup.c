@@ -1,11 +1,9 @@
 /* The wake-ups that a thread holds back. */
 #include "proto/base/wakeup.h"
 
-#include <stdbool.h>
-
 #define HELD_MAX 32 /* with more wake-ups than this, other threads should not wait longer */
 
-static _Thread_local struct {
+static thread_local struct {
     bool on;
     int count;
     void (*wake[HELD_MAX])(void *arg);

@@ -7,8 +7,6 @@
  */
 #pragma once
 
-#include <stdbool.h>
-
 struct work_queue;
 
 /* `name` is a constant of up to 15 bytes. ps and gdb show it for the threads. */

@@ -111,7 +111,7 @@ bool text_next_line(struct slice *rest, struct slice *line)
 
 const char *text_problem_at(int line, const char *problem)
 {
-    static _Thread_local char text[128];
+    static thread_local char text[128];
     snprintf(text, sizeof(text), "line %d: %.100s", line, problem);
     return text;
 }

@@ -13,7 +13,7 @@
 #define PIECE_BYTES_MIN   (32 << 10) /* a smaller read or write, as of an index, is no piece */
 #define FILES_TO_FREE_MAX 64         /* each keeps a descriptor */
 
-static _Thread_local bool in_background;
+static thread_local bool in_background;
 
 void disk_background_begin(void)
 {
@@ -57,7 +57,7 @@ static int note(struct disk *d, int err)
 
 struct disk_refusal *disk_last_refusal(void)
 {
-    static _Thread_local struct disk_refusal last;
+    static thread_local struct disk_refusal last;
     return &last;
 }
 

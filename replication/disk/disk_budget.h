@@ -12,7 +12,6 @@
  */
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define DISK_BUDGET_WRITE_BYTES_MIN (512 << 10) /* 4 ms of a small cloud disk */

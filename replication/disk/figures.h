@@ -1,7 +1,6 @@
 /* What is measured of the disk of a log folder. */
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct folder_health {

@@ -24,7 +24,7 @@ void meter_deinit(struct meter *m)
 
 struct meter_call *meter_begin(struct meter *m, int64_t now_us)
 {
-    static _Thread_local unsigned at;
+    static thread_local unsigned at;
     for (int tries = 0; tries < METER_CALLS; tries++, at = (at + 1) % METER_CALLS) {
         int64_t none = 0;
         if (atomic_compare_exchange_strong(&m->calls[at].began_us, &none, now_us))

@@ -115,7 +115,7 @@ void pieces_write_out(struct disk *d, struct fs_file file, int64_t position, int
 
 void pieces_wrote(struct disk *d, struct fs_file file, int64_t position, int64_t size)
 {
-    static _Thread_local struct {
+    static thread_local struct {
         int fd;
         int64_t from, to;
     } piled;

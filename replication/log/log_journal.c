@@ -10,9 +10,9 @@
 #include "replication/log/log_internal.h"
 #include "replication/log/segments/owed.h"
 
-_Static_assert(ARRAY_COUNT(((struct log_changes *)0)->of) ==
-                   ARRAY_COUNT(((struct log_flush *)0)->segments),
-               "a change for each segment");
+static_assert(ARRAY_COUNT(((struct log_changes *)0)->of) ==
+                  ARRAY_COUNT(((struct log_flush *)0)->segments),
+              "a change for each segment");
 
 void log_mark_path(const char *dir, int64_t mark, char path[FS_PATH_MAX])
 {

@@ -1,7 +1,6 @@
 /* How a share-partition is doing. */
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Numbers of records. They only grow. */

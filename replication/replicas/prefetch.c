@@ -6,7 +6,7 @@
 #include "replication/partition/partition_internal.h"
 #include "replication/replicas/replicas_internal.h"
 
-_Static_assert(1 + LOG_PLACES == PREFETCH_PLACES, "one place is for the partition");
+static_assert(1 + LOG_PLACES == PREFETCH_PLACES, "one place is for the partition");
 
 void replica_note_places(struct replica_entry *e)
 {

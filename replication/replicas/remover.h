@@ -6,8 +6,6 @@
  */
 #pragma once
 
-#include <stdbool.h>
-
 struct replicas;
 
 /* Deletes `folder`, which is in a log folder, later. While the logs are not loaded, it is deleted

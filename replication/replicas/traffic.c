@@ -24,7 +24,7 @@ void traffics_deinit(struct traffics *all)
 
 static struct traffic *traffic_new(struct uuid topic_id)
 {
-    struct traffic *t = aligned_alloc(_Alignof(struct traffic), sizeof(*t));
+    struct traffic *t = aligned_alloc(alignof(struct traffic), sizeof(*t));
     CHECK(t != nullptr);
     memset(t, 0, sizeof(*t));
     t->topic_id = topic_id;

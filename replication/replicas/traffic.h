@@ -26,7 +26,7 @@ enum traffic_kind {
 
 /* One cache line. */
 struct traffic_counts {
-    _Alignas(64) _Atomic uint64_t of[TRAFFIC_KINDS];
+    alignas(64) _Atomic uint64_t of[TRAFFIC_KINDS];
 };
 
 struct traffic;

@@ -97,7 +97,7 @@ static bool is_flushing_below(const struct replica_entry *e, int64_t offset)
 /* The small flushes of many partitions make a piece together. This waits for the last of them. */
 static void flush_in_turn(struct replica_entry *e) HOLDS(e->base.lock)
 {
-    static _Thread_local int64_t bytes, piece_bytes; /* each log folder has one such thread */
+    static thread_local int64_t bytes, piece_bytes; /* each log folder has one such thread */
     struct disk *disk = &replica_log_dir(e)->disk;
     struct pieces_turn turn;
     bytes += may_write(e) && e->write_back.owes_flush ? MIN(unwritten_of(e).bytes, SMALL_BYTES) : 0;

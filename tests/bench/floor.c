@@ -21,7 +21,6 @@
 #include <poll.h>
 #include <pthread.h>
 #include <signal.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -160,7 +159,7 @@ static bool take(struct server *s)
     return size > 0;
 }
 
-static _Noreturn void serve(int argc, char **argv)
+[[noreturn]] static void serve(int argc, char **argv)
 {
     struct server s = {.count = argc - 5,
                        .file = (int)must(open(argv[4], O_RDWR | O_CREAT | O_TRUNC, 0600), argv[4]),

@@ -31,4 +31,4 @@ struct system {
 };
 
 int steps_run(const struct system *system, int argc, char **argv);
-_Noreturn void die(const char *what, const char *why);
+[[noreturn]] void die(const char *what, const char *why);

@@ -1,7 +1,6 @@
 /* The command line that all simulations share: seeds, mutants, replay. See README.md. */
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "tests/sim/journal.h"

@@ -171,7 +171,7 @@ static void damage(struct sim *s)
 {
     struct node *node = &s->nodes[run.victim];
     struct walk w = {.s = s, .folder = FOLDER_PATH};
-    __typeof__(*w.kinds) kinds = {0};
+    typeof(*w.kinds) kinds = {0};
     w.kinds = &kinds;
     kind_note(&w, FOLDER_PATH, "", true);
     CHECK(node->fs.list(node->fs.arg, FOLDER_PATH, entry_found, &w) == 0);

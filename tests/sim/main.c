@@ -19,8 +19,7 @@ static const char *const names[] = {
     "renewed_ids",    "late_decisions",
 };
 
-_Static_assert(sizeof(names) / sizeof(*names) == sizeof(struct counters) / sizeof(int64_t),
-               "names");
+static_assert(sizeof(names) / sizeof(*names) == sizeof(struct counters) / sizeof(int64_t), "names");
 
 static bool run(uint64_t seed, int64_t counters[COUNTERS_MAX], char failure[FAILURE_SIZE])
 {

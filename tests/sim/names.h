@@ -7,8 +7,6 @@
  */
 #pragma once
 
-#include <stdbool.h>
-
 #include "proto/base/rng.h"
 
 /* That of one file or folder. */

@@ -18,7 +18,7 @@
     {                                                                                              \
         unit_add((struct CMUnitTest)cmocka_unit_test_setup_teardown(name, setup, teardown));       \
     }                                                                                              \
-    static void name(void **state __attribute__((unused)))
+    static void name(void **state [[maybe_unused]])
 
 #define TEST(name) TEST_WITH(name, nullptr, nullptr)
 

@@ -8,7 +8,6 @@
  */
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define SUSPECT_MS   2000 /* after this time the suspicion ends in any case */

@@ -13,7 +13,7 @@
 #define USUAL_NAMES_BYTES 1024
 #define ID_BYTES_MAX      255 /* each share-partition and each of its updates repeats the id */
 
-_Static_assert(SHARE_BLOB_VERSION == BLOB_SHARE, "the coordinator finds the kind by this byte");
+static_assert(SHARE_BLOB_VERSION == BLOB_SHARE, "the coordinator finds the kind by this byte");
 
 static struct group_share_event event_of(const struct kind_event *e)
 {

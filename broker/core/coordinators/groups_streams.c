@@ -136,7 +136,7 @@ static int64_t *connected_us(void *state, struct slice member_id)
     return m != nullptr ? &m->connected_us : nullptr;
 }
 
-_Static_assert(BLOB_STREAMS == STREAMS_BLOB_VERSION, "the kind is found by its blob's first byte");
+static_assert(BLOB_STREAMS == STREAMS_BLOB_VERSION, "the kind is found by its blob's first byte");
 
 const struct group_kind STREAMS_KIND = {
     .type = "streams",

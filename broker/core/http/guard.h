@@ -1,8 +1,6 @@
 /* Keeps foreign web pages and foreign machines away. Pure. A header that was not sent is NULL. */
 #pragma once
 
-#include <stdbool.h>
-
 /* A foreign page can make its own name resolve to this machine (DNS rebinding). It cannot choose
  * the Host header. So that has to be an IP address, localhost, or in `names`, which has commas
  * between them. "*.example.com" stands for all names with that ending. */

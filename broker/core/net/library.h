@@ -10,7 +10,7 @@
 
 /* For a list of functions, F(name) …: the fields of a struct, and rows for library_load() that fill
  * the struct at `library`. The types come from the library's headers. */
-#define LIBRARY_FIELD(name) __typeof__(name) *name;
+#define LIBRARY_FIELD(name) typeof(name) *name;
 #define LIBRARY_ROW(name)   {#name, &library->name},
 
 struct library_function {

@@ -37,7 +37,7 @@ static void inbox_readable(evutil_socket_t fd, short what, void *arg)
 
 /* The current network thread, which may use only its own events. NULL: after the loops have ended,
  * any. */
-static _Thread_local struct net_thread *running;
+static thread_local struct net_thread *running;
 
 static void net_run(void *arg)
 {
@@ -88,7 +88,7 @@ static void thread_close(struct net_thread *t)
     inbox_deinit(&t->inbox);
 }
 
-static _Thread_local bool makes_base;
+static thread_local bool makes_base;
 
 /* With the precise clock, libevent 2.1 sets a timerfd before each wait, and has no option against
  * that. Without one it uses the timeout of epoll_wait(), whose milliseconds are exact enough. So

@@ -6,7 +6,6 @@
 #pragma once
 
 #include <event2/buffer.h>
-#include <stdbool.h>
 #include <sys/types.h>
 
 struct ssl_st;

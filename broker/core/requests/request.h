@@ -86,9 +86,9 @@ struct request {
     {                                                                                              \
         name##_handle(req, req->in, req->out);                                                     \
     }                                                                                              \
-    static void name##_handle(struct request *req __attribute__((unused)),                         \
-                              const struct name##_request *in __attribute__((unused)),             \
-                              struct name##_response *out __attribute__((unused)))
+    static void name##_handle(struct request *req [[maybe_unused]],                                \
+                              const struct name##_request *in [[maybe_unused]],                    \
+                              struct name##_response *out [[maybe_unused]])
 
 /* Encodes `out`. It is sent after the answers to all earlier requests of the connection. If it is
  * larger than ANSWER_SIZE_MAX, the client gets an error instead. If the response has no error code

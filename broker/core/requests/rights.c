@@ -57,7 +57,7 @@ static bool holds(const struct conn *c, const struct image *img) ON(NET)
 
 bool rights_admit(struct request *req)
 {
-    static _Thread_local int64_t logged_ms;
+    static thread_local int64_t logged_ms;
     if (!holds(req->conn, req->image)) {
         request_refuse(req, ENDED);
         return false;

@@ -47,8 +47,8 @@ static void mirror_control_stop(void *state)
 {
     struct mirror_control *m = state;
     mutex_lock(&m->lock);
-    __typeof__(m->all_workers) all_workers = m->all_workers;
-    m->all_workers = (__typeof__(m->all_workers)){0};
+    typeof(m->all_workers) all_workers = m->all_workers;
+    m->all_workers = (typeof(m->all_workers)){0};
     m->stopped = true;
     mutex_unlock(&m->lock);
     FOR_EACH (c, all_workers.items, all_workers.count)

@@ -34,9 +34,9 @@ static void version_check(struct decision *d, const struct draft *draft,
                       v->version, SLICE_ARG(old->why));
     } else {
         struct buffer backward = {0}, forward = {0};
-        __typeof__(schema_reads) *reads = draft->put.subject.settings.policy == POLICY_LENIENT
-                                              ? schema_reads_leniently
-                                              : schema_reads;
+        typeof(schema_reads) *reads = draft->put.subject.settings.policy == POLICY_LENIENT
+                                          ? schema_reads_leniently
+                                          : schema_reads;
         d->steps += schema_memory_bytes(old->schema) / BYTES_PER_STEP;
         if (level != COMPATIBILITY_FORWARD && level != COMPATIBILITY_FORWARD_TRANSITIVE &&
             !reads(draft->parsed, old->schema, &d->steps, &backward))

@@ -27,7 +27,7 @@ struct audit {
 /* Defines one of these functions. After an error of the whole request, the answer may have fewer
  * items than the request. */
 #define AUDIT(name)                                                                                \
-    void audit_##name(struct audit *a, const struct name##_request *in __attribute__((unused)),    \
+    void audit_##name(struct audit *a, const struct name##_request *in [[maybe_unused]],           \
                       const struct name##_response *out)
 
 /* Appends a blank and a pair to one of the texts. */

@@ -49,7 +49,7 @@ void *pb_sorted(struct arena *arena, const void *items, size_t count,
 
 #define FIND(list, member, key)                                                                    \
     ({                                                                                             \
-        __typeof__(*(list).items) found = AT_LEAST(list, member, key);                             \
+        typeof(*(list).items) found = AT_LEAST(list, member, key);                                 \
         (found != nullptr && ORDER(found->member, key) == 0) ? found : nullptr;                    \
     })
 

@@ -18,7 +18,7 @@
 
 /* `item` is each pointer of a PB_LIST in turn. */
 #define PB_FOR_EACH(item, list)                                                                    \
-    for (__typeof__(*(list).items) item, *item##_at = (list).items;                                \
+    for (typeof(*(list).items) item, *item##_at = (list).items;                                    \
          item##_at != nullptr && item##_at < (list).items + (list).count && (item = *item##_at);   \
          item##_at++)
 

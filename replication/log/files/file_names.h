@@ -1,7 +1,6 @@
 /* The names of the files in a log's folder. */
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define LOG_START_FILE      "log-start-offset-checkpoint"

@@ -15,7 +15,7 @@
 #define LOAD_BYTES  (128 << 10)
 
 /* The reads of a log go through many layers, none of which has to know of this. */
-static _Thread_local struct page_miss *only_cached;
+static thread_local struct page_miss *only_cached;
 
 void page_cache_only_begin(struct page_miss *miss)
 {

@@ -5,7 +5,6 @@
  */
 #include <dlfcn.h>
 #include <fcntl.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -30,7 +29,7 @@ typedef long any_function(long, long, long, long, long, long);
 static struct counted before_start, *own = &before_start;
 
 /* What the world's library calls for itself does not count. */
-static _Thread_local __attribute__((tls_model("initial-exec"))) bool is_in_world;
+static thread_local __attribute__((tls_model("initial-exec"))) bool is_in_world;
 
 static void count_call(const char *name)
 {

@@ -190,8 +190,8 @@ static const char *const names[] = {
     "crashes", "fenced", "stills",  "generations", "simulated_ms",
 };
 
-_Static_assert(sizeof(names) / sizeof(*names) == sizeof(struct group_counters) / sizeof(int64_t),
-               "names");
+static_assert(sizeof(names) / sizeof(*names) == sizeof(struct group_counters) / sizeof(int64_t),
+              "names");
 
 int main(int argc, char **argv)
 {

@@ -212,8 +212,8 @@ static const char *const names[] = {
     "uncut",        "shifted", "applied",     "forwarded", "figures_8", "changes",  "simulated_ms",
 };
 
-_Static_assert(sizeof(names) / sizeof(*names) == sizeof(struct quorum_counters) / sizeof(int64_t),
-               "names");
+static_assert(sizeof(names) / sizeof(*names) == sizeof(struct quorum_counters) / sizeof(int64_t),
+              "names");
 
 int main(int argc, char **argv)
 {

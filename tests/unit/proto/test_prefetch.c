@@ -4,7 +4,7 @@
 
 TEST(a_place_has_each_line_of_its_bytes_and_no_other)
 {
-    static _Alignas(CACHE_LINE) char memory[100 * CACHE_LINE];
+    static alignas(CACHE_LINE) char memory[100 * CACHE_LINE];
     uintptr_t first = (uintptr_t)memory;
     assert_int_equal(prefetch_pack(memory, 64), first + 1);
     assert_int_equal(prefetch_pack(memory + 63, 1), first + 1);

@@ -10,7 +10,7 @@
  * wall clock is set before 1980. */
 #define WALL_NS_MIN (INT64_C(10) * 365 * 86400 * SECOND_NS)
 
-_Thread_local bool clock_ticks_in_driver;
+thread_local bool clock_ticks_in_driver;
 
 int64_t clock_wall_ns(void)
 {

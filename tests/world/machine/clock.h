@@ -8,7 +8,7 @@
 #pragma GCC visibility push(hidden)
 
 /* The driver's looks at the clock take no time, except in threads that set this. */
-extern _Thread_local __attribute__((tls_model("initial-exec"))) bool clock_ticks_in_driver;
+extern thread_local __attribute__((tls_model("initial-exec"))) bool clock_ticks_in_driver;
 
 int64_t clock_wall_ns(void);
 struct timespec clock_timespec(int64_t ns);

@@ -126,7 +126,7 @@ ssize_t pread64(int fd, void *out, size_t size, off64_t position)
 ALSO_NAMED(pread, pread64);
 
 /* A program that asks for cached pages has just mapped them. */
-static _Thread_local __attribute__((tls_model("initial-exec"))) struct {
+static thread_local __attribute__((tls_model("initial-exec"))) struct {
     const struct file *file;
     char *address;
     int64_t position;

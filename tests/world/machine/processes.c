@@ -25,7 +25,7 @@
 
 struct shared *shared;
 int own_process, own_host;
-_Thread_local struct thread *own_thread;
+thread_local struct thread *own_thread;
 
 void give_up(const char *why)
 {

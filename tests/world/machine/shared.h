@@ -6,7 +6,6 @@
 
 #include <dlfcn.h>
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <sys/param.h>
 
 #include "tests/world/machine/model.h"
@@ -25,12 +24,12 @@
 /* The C library's function of this name. */
 #define REAL(name)                                                                                 \
     ({                                                                                             \
-        static __typeof__(name) *found;                                                            \
+        static typeof(name) *found;                                                                \
         found != nullptr ? found : (found = dlsym(RTLD_NEXT, #name));                              \
     })
 
 /* Gives a function of this file a second name, such as pwrite beside pwrite64. */
-#define ALSO_NAMED(other, name) extern __typeof__(other) other __attribute__((alias(#name)))
+#define ALSO_NAMED(other, name) extern typeof(other) other __attribute__((alias(#name)))
 
 struct process {
     bool has_begun, is_paused, is_killed, has_ended, has_sigterm;
@@ -126,7 +125,7 @@ extern struct shared *shared;
 extern int own_process, own_host;
 
 /* The calling thread. NULL: it is outside the world, and all its calls go to the C library. */
-extern _Thread_local __attribute__((tls_model("initial-exec"))) struct thread *own_thread;
+extern thread_local __attribute__((tls_model("initial-exec"))) struct thread *own_thread;
 
 /* Returns a number from 0 to limit - 1 that the seed decides. */
 int64_t chance_below(int64_t limit);
@@ -134,6 +133,6 @@ bool chance_one_in(int64_t count); /* never, if count is 0 */
 void trace_add(int64_t value);
 
 /* The world cannot go on. It is a fault or a limit of this library, not of the program. */
-_Noreturn void give_up(const char *why);
+[[noreturn]] void give_up(const char *why);
 
 #pragma GCC visibility pop

@@ -1,8 +1,6 @@
 /* The only message of PLAIN (RFC 4616): [authzid] NUL user NUL password. */
 #pragma once
 
-#include <stdbool.h>
-
 #include "proto/base/check.h"
 #include "proto/base/slice.h"
 

@@ -1,8 +1,6 @@
 /* Where a bucket is, and where credentials are asked for. Pure. */
 #pragma once
 
-#include <stdbool.h>
-
 #include "proto/base/check.h"
 
 #define ADDRESS_SIZE       1024

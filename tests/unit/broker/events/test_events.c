@@ -300,7 +300,7 @@ KIT_TEST(what_sqlite_maps_for_writing_has_all_its_blocks)
     struct stat file;
     mapped_files_allocate();
     sqlite3_vfs *vfs = sqlite3_vfs_find("unix");
-    __typeof__(&mmap) map = (__typeof__(&mmap))vfs->xGetSystemCall(vfs, "mmap");
+    typeof(&mmap) map = (typeof(&mmap))vfs->xGetSystemCall(vfs, "mmap");
     int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     assert_int_equal(ftruncate(fd, BYTES), 0);
     assert_int_equal(munmap(map(nullptr, BYTES, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0), BYTES),

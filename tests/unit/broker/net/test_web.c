@@ -21,7 +21,7 @@ static void listen_for(const char *last, const char *answer)
 {
     struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
     socklen_t size = sizeof(at);
-    server = (__typeof__(server)){socket(AF_INET, SOCK_STREAM, 0), .last = last, .answer = answer};
+    server = (typeof(server)){socket(AF_INET, SOCK_STREAM, 0), .last = last, .answer = answer};
     CHECK(bind(server.fd, (struct sockaddr *)&at, size) == 0 && listen(server.fd, 1) == 0);
     CHECK(getsockname(server.fd, (struct sockaddr *)&at, &size) == 0);
     snprintf(server.url, sizeof(server.url), "http://127.0.0.1:%d/", ntohs(at.sin_port));

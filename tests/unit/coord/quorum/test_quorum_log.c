@@ -51,7 +51,7 @@ static atomic_bool preparing_fails; /* once */
  * new descriptor only there. */
 int open64(const char *path, int flags, ...)
 {
-    static _Thread_local bool created;
+    static thread_local bool created;
     int (*real)(const char *, int, ...) =
         (int (*)(const char *, int, ...))dlsym(RTLD_NEXT, "open64");
     va_list args;

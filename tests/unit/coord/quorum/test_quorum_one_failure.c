@@ -105,7 +105,7 @@ TEST(no_failed_operation_stalls_the_log_or_moves_an_entry)
         assert_int_equal(chdir("/dev/shm"), 0);
     for (fail_at = 0; fail_at < OPERATIONS; fail_at++) {
         struct place p;
-        *run = (__typeof__(*run)){.left = -1};
+        *run = (typeof(*run)){.left = -1};
         place_make(&p);
         if (end_of(works_on, p.dir, p.log) != -SIGKILL)
             fail_msg("operation %d: the node did not go on, see %s", fail_at, p.log);

@@ -117,19 +117,19 @@ static void install_and_start_twice(void)
 
 TEST(a_crash_before_a_shorter_log_is_removed_moves_no_entry)
 {
-    plan = (__typeof__(plan)){.old_end = 10, .snapshot = 20, .dies = true};
+    plan = (typeof(plan)){.old_end = 10, .snapshot = 20, .dies = true};
     install_and_start_twice();
 }
 
 TEST(a_crash_before_a_longer_log_is_removed_keeps_none_of_it)
 {
-    plan = (__typeof__(plan)){.old_end = 16, .snapshot = 12, .dies = true};
+    plan = (typeof(plan)){.old_end = 16, .snapshot = 12, .dies = true};
     install_and_start_twice();
 }
 
 TEST(a_file_that_was_not_closed_goes_with_the_replaced_log)
 {
-    plan = (__typeof__(plan)){.old_end = 10, .snapshot = 20, .closings_fail = 1};
+    plan = (typeof(plan)){.old_end = 10, .snapshot = 20, .closings_fail = 1};
     install_and_start_twice();
 }
 
@@ -137,7 +137,7 @@ TEST(files_that_a_snapshot_replaced_are_not_missed)
 {
     struct place p;
     char path[64];
-    plan = (__typeof__(plan)){.old_end = 10, .snapshot = 20};
+    plan = (typeof(plan)){.old_end = 10, .snapshot = 20};
     place_make(&p);
     assert_int_equal(end_of(a_snapshot_comes, p.dir, p.log), 0);
     snprintf(path, sizeof(path), "%s/log.end", p.dir);
@@ -152,7 +152,7 @@ TEST(files_that_a_snapshot_replaced_are_not_missed)
 static void fail_to_close(int files, bool installed)
 {
     struct place p;
-    plan = (__typeof__(plan)){.old_end = 10, .snapshot = 20};
+    plan = (typeof(plan)){.old_end = 10, .snapshot = 20};
     place_make(&p);
     assert_int_equal(end_of(installed ? a_snapshot_comes : snapshots_are_made, p.dir, p.log), 0);
     plan.closings_fail = files;

@@ -1,7 +1,6 @@
 /* SQL queries on the metadata database while a node writes to it. */
 #include <errno.h>
 #include <sqlite3.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
