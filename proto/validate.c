@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdarg.h>
+#include <stdckdint.h>
 #include <stdio.h>
 
 #define LEGACY_LENGTH_MIN 14 /* Kafka calls a shorter batch corrupt, whatever its format */
@@ -160,7 +161,7 @@ static bool timestamp_in_range(int64_t timestamp, const struct validate_rules *r
                                int64_t now_ms)
 {
     int64_t age;
-    if (__builtin_sub_overflow(now_ms, timestamp, &age))
+    if (ckd_sub(&age, now_ms, timestamp))
         return false; /* hundreds of millions of years away */
     return age <= rules->timestamp_before_max_ms && -age <= rules->timestamp_after_max_ms;
 }

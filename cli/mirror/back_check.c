@@ -1,4 +1,6 @@
 /* A refusal midway would leave transactions open at the source. So its limits are tried first. */
+#include <stdckdint.h>
+
 #include "cli/commands.h"
 #include "cli/mirror/back.h"
 #include "proto/base/clock.h"
@@ -41,7 +43,7 @@ static int64_t oldest_ms(const struct cursor *k, struct buffer *scratch)
     if (batch_body(k->batch, &k->h, BODY_BYTES_MAX, scratch, &body) < 0)
         return oldest;
     for (struct record_iter it = record_iter(body); record_next(&it, &record) > 0;)
-        if (!__builtin_add_overflow(k->h.base_timestamp, record.timestamp_delta, &ms) && ms >= 0)
+        if (!ckd_add(&ms, k->h.base_timestamp, record.timestamp_delta) && ms >= 0)
             oldest = MIN(oldest, ms);
     return oldest;
 }

@@ -2,6 +2,7 @@
 #include "coord/image/topic_config.h"
 
 #include <errno.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -248,7 +249,7 @@ static struct slice converted(struct slice value, int64_t unit, char text[24])
     if (number < 0)
         return SLICE("-1");
     int64_t product;
-    if (__builtin_mul_overflow(number, unit, &product))
+    if (ckd_mul(&product, number, unit))
         product = INT64_MAX;
     snprintf(text, 24, "%lld", (long long)product);
     return slice_from_text(text);

@@ -2,6 +2,7 @@
 #include "proto/base/arena.h"
 
 #include <stdarg.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -71,7 +72,7 @@ void *arena_alloc(struct arena *a, size_t size)
 void *arena_alloc_array(struct arena *a, size_t count, size_t item_size)
 {
     size_t size;
-    if (__builtin_mul_overflow(count, item_size, &size))
+    if (ckd_mul(&size, count, item_size))
         return nullptr;
     return arena_alloc(a, size);
 }

@@ -3,6 +3,7 @@
 
 #include <ctype.h>
 #include <errno.h>
+#include <stdckdint.h>
 #include <stdlib.h>
 #include <time.h>
 
@@ -47,7 +48,7 @@ static int duration_read(const char **at, int64_t *ms)
             unit++;
         if (unit == ARRAY_COUNT(UNITS))
             return -EINVAL;
-        if (__builtin_add_overflow(sum, number * UNITS[unit].ms, &sum))
+        if (ckd_add(&sum, sum, number * UNITS[unit].ms))
             return -EINVAL;
         *at = end + strlen(UNITS[unit].name);
     } while (isdigit((unsigned char)**at));

@@ -2,6 +2,7 @@
 #include "broker/core/config/broker_layers.h"
 
 #include <inttypes.h>
+#include <stdckdint.h>
 
 #include "broker/core/config/config_internal.h"
 #include "coord/image/image_resources.h"
@@ -85,7 +86,7 @@ struct slice broker_value_convert(struct slice value, struct slice from, struct 
     if (given == nullptr || wanted == nullptr || given->unit == wanted->unit ||
         !slice_to_number(value, 0, INT64_MAX, &number)) /* -1 has no unit */
         return arena_copy(arena, value);
-    if (__builtin_mul_overflow(number, given->unit, &number) || number % wanted->unit != 0)
+    if (ckd_mul(&number, number, given->unit) || number % wanted->unit != 0)
         return SLICE_NULL;
     return arena_printf(arena, "%" PRId64, number / wanted->unit);
 }
