@@ -64,9 +64,9 @@ struct node {
 /* Starts all parts in order. Clients are accepted once the controller has unfenced this broker, or
  * earlier if the logs take long to load (README.md). Returns 0, or -errno after logging the reason.
  * The configuration must have been checked. */
-int node_start(struct node *n) MUST_CHECK;
+[[nodiscard]] int node_start(struct node *n);
 /* Hands leaderships over, then flushes and closes everything. */
 void node_stop(struct node *n);
 
 /* Runs quorum_restore() with this configuration, instead of a start. */
-int node_restore(struct node *n, const char *file) MUST_CHECK;
+[[nodiscard]] int node_restore(struct node *n, const char *file);

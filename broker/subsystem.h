@@ -130,7 +130,7 @@ struct subsystems {
         if ((all)->states[row_] != nullptr)                                                        \
     SUBSYSTEMS[row_]->hook((all)->states[row_], __VA_ARGS__)
 
-int subsystems_start(const struct services *services) MUST_CHECK;
+[[nodiscard]] int subsystems_start(const struct services *services);
 void subsystems_applied(struct subsystems *all, const struct image *img);
 void subsystems_put_off(struct subsystems *all, const struct image *img, struct map *handovers);
 void subsystems_stop(struct subsystems *all, enum stop_step step);
@@ -138,6 +138,6 @@ bool subsystems_are_awaited(const struct subsystems *all, const struct image *im
 
 /* These run check_topic(). Call them after metadata_check_*() has allowed the command. */
 enum error_code subsystems_check_create(const struct services *s, const struct image *img,
-                                        const struct create_topic *c, char reason[200]) MUST_CHECK;
+                                        const struct create_topic *c, char reason[200]);
 enum error_code subsystems_check_alter(const struct services *s, const struct image *img,
-                                       const struct alter_configs *c, char reason[200]) MUST_CHECK;
+                                       const struct alter_configs *c, char reason[200]);

@@ -9,7 +9,7 @@ struct web_port;
 
 /* Returns 0, or -errno after logging the reason. *out stays NULL without `http.listener` and
  * `metrics.listener`, and the other functions allow NULL. */
-int web_port_start(struct node *n, struct web_port **out) MUST_CHECK;
+[[nodiscard]] int web_port_start(struct node *n, struct web_port **out);
 /* The node's start is over: it serves clients. */
 void web_port_started(struct web_port *w);
 /* Logs the user out of the console. Any thread. */

@@ -72,6 +72,6 @@ int arg_number(const struct args *a, const char *name, int64_t min, int64_t max,
  * an exit status. */
 int word_number(const char *word, int32_t max, const char *what, int32_t *out);
 /* Asks on the terminal, unless --yes was given. Returns STATUS_DONE if the answer is yes. */
-int args_confirm(const struct args *a, const char *fmt, ...) PRINTF(2, 3) MUST_CHECK;
+[[nodiscard]] int args_confirm(const struct args *a, const char *fmt, ...) PRINTF(2, 3);
 /* Puts together what the options, the profile and other files say. Returns an exit status. */
 int settings_gather(struct settings *s, const struct args *a);

@@ -33,7 +33,8 @@ const char *codec_name(int codec);
  *   -EBADMSG   `in` is not a complete, valid stream of this codec
  *   -E2BIG     the result would exceed the limit
  *   -ENOTSUP   there is no such codec */
-int codec_decompress(int codec, struct slice in, struct buffer *out, size_t limit_bytes) MUST_CHECK;
+[[nodiscard]] int codec_decompress(int codec, struct slice in, struct buffer *out,
+                                   size_t limit_bytes);
 
 #define CODEC_FREE_BYTES ((size_t)2 << 20) /* so much of it may be taken without a charge */
 
@@ -47,10 +48,10 @@ struct codec_bill {
 /* Raises the charge to `bytes`, before they are taken. `bill` may be NULL.
  *   -E2BIG     that is more than bytes_max
  *   -ENOBUFS   the payer's share is used up for now */
-int codec_pay(struct codec_bill *bill, size_t bytes) MUST_CHECK;
+[[nodiscard]] int codec_pay(struct codec_bill *bill, size_t bytes);
 /* Does what codec_decompress() does, and pays as the output grows. */
-int codec_decompress_paid(int codec, struct slice in, struct buffer *out, size_t limit_bytes,
-                          struct codec_bill *bill) MUST_CHECK;
+[[nodiscard]] int codec_decompress_paid(int codec, struct slice in, struct buffer *out,
+                                        size_t limit_bytes, struct codec_bill *bill);
 
 /* Whether Apache Kafka's Java client can read a stream that codec_decompress() has accepted. One
  * batch that it cannot read stops every Java consumer, so producers are held to this. Logs may have
@@ -59,7 +60,7 @@ bool codec_java_reads(int codec, struct slice in);
 
 /* Compresses `in` and appends it to `out`. `level` is on the codec's own scale, and limited to it,
  * or CODEC_LEVEL_DEFAULT. 0, -ENOTSUP if there is no such codec, or -ENOMEM. */
-int codec_compress(int codec, int level, struct slice in, struct buffer *out) MUST_CHECK;
+[[nodiscard]] int codec_compress(int codec, int level, struct slice in, struct buffer *out);
 
 /* Where a codec puts what it decompresses. */
 struct codec_output {
@@ -73,17 +74,17 @@ struct codec_output {
 /* Makes room for the next piece of output, and for `wanted` bytes if the limit allows. The last
  * room ends one byte behind the limit, which tells "too big" from "just fits". Errors are those of
  * codec_pay(). */
-int codec_room(struct codec_output *out, size_t wanted, size_t *room) MUST_CHECK;
+[[nodiscard]] int codec_room(struct codec_output *out, size_t wanted, size_t *room);
 
 /* The codecs, with one file each. They behave as described above, but codec_decompress() restores
  * the size after an error, and notices the byte behind the limit. */
-int gzip_decompress(struct slice in, struct codec_output *out) MUST_CHECK;
-int gzip_compress(int level, struct slice in, struct buffer *out) MUST_CHECK;
-int snappy_decompress(struct slice in, struct codec_output *out) MUST_CHECK;
+[[nodiscard]] int gzip_decompress(struct slice in, struct codec_output *out);
+[[nodiscard]] int gzip_compress(int level, struct slice in, struct buffer *out);
+[[nodiscard]] int snappy_decompress(struct slice in, struct codec_output *out);
 bool snappy_java_reads(struct slice in);
-int snappy_compress_xerial(struct slice in, struct buffer *out) MUST_CHECK;
-int lz4_decompress(struct slice in, struct codec_output *out) MUST_CHECK;
+[[nodiscard]] int snappy_compress_xerial(struct slice in, struct buffer *out);
+[[nodiscard]] int lz4_decompress(struct slice in, struct codec_output *out);
 bool lz4_java_reads(struct slice in);
-int lz4_compress(int level, struct slice in, struct buffer *out) MUST_CHECK;
-int zstd_decompress(struct slice in, struct codec_output *out) MUST_CHECK;
-int zstd_compress(int level, struct slice in, struct buffer *out) MUST_CHECK;
+[[nodiscard]] int lz4_compress(int level, struct slice in, struct buffer *out);
+[[nodiscard]] int zstd_decompress(struct slice in, struct codec_output *out);
+[[nodiscard]] int zstd_compress(int level, struct slice in, struct buffer *out);

@@ -150,7 +150,7 @@
     X(CONTROLLER_ID_NOT_REGISTERED, 136, 0)
 
 #define ERROR_ENUM(name, code, flags) ERR_##name = (code),
-enum error_code { ERROR_CODES(ERROR_ENUM) };
+enum [[nodiscard]] error_code { ERROR_CODES(ERROR_ENUM) };
 #undef ERROR_ENUM
 
 /* Returns Kafka's name of the code, for logs; "UNLISTED" if Kafka does not have it. */

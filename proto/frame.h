@@ -31,11 +31,11 @@ int response_header_version(int16_t api_key, int16_t api_version);
 
 /* Reads the header. The reader is after the length before the call, and at the message after it. An
  * unknown key or version is no error here. 0 or -EBADMSG. */
-int request_header_decode(struct wire_reader *r, struct request_header *out) MUST_CHECK;
+[[nodiscard]] int request_header_decode(struct wire_reader *r, struct request_header *out);
 void request_header_encode(struct wire_writer *w, const struct request_header *in);
 
-int response_header_decode(struct wire_reader *r, int16_t api_key, int16_t api_version,
-                           int32_t *correlation_id) MUST_CHECK;
+[[nodiscard]] int response_header_decode(struct wire_reader *r, int16_t api_key,
+                                         int16_t api_version, int32_t *correlation_id);
 void response_header_encode(struct wire_writer *w, int16_t api_key, int16_t api_version,
                             int32_t correlation_id);
 
@@ -54,5 +54,5 @@ void request_frame_encode(struct wire_writer *w, const struct request_header *he
 /* Writes a whole frame with a new writer. 0, or -EMSGSIZE if the answer would exceed
  * ANSWER_SIZE_MAX: the buffer is then empty again, and the files in w->splices still belong to the
  * caller. */
-int response_frame_encode(struct wire_writer *w, const struct request_header *header,
-                          const void *message) MUST_CHECK;
+[[nodiscard]] int response_frame_encode(struct wire_writer *w, const struct request_header *header,
+                                        const void *message);

@@ -361,8 +361,8 @@ class CWriter:
             if struct is not message.root:
                 self.put(f"struct {struct.type} *{name}_array(struct arena *arena, int32_t count);")
         name = message.root.name
-        self.put(f"int {name}_decode(struct wire_reader *r, int16_t version, "
-                 f"struct {name} *out) MUST_CHECK;")
+        self.put(f"[[nodiscard]] int {name}_decode(struct wire_reader *r, int16_t version, "
+                 f"struct {name} *out);")
         self.put(f"void {name}_encode(struct wire_writer *w, int16_t version, "
                  f"const struct {name} *in);")
 

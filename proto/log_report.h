@@ -47,4 +47,4 @@ bool log_report_extends(const struct log_report *a, const struct log_report *b);
 /* Appends text like "2 whole 0-3000 4@0 7@2500": node, condition, offsets, epochs. */
 void log_report_print(const struct log_report *r, struct buffer *out);
 /* Reads that text, and moves *text behind it. 0 or -EBADMSG. */
-int log_report_parse(const char **text, struct log_report *out) MUST_CHECK;
+[[nodiscard]] int log_report_parse(const char **text, struct log_report *out);

@@ -50,7 +50,7 @@ struct batch_header {
 
 /* Decodes the header at the start of `bytes`. The rest of the batch need not be there. -EBADMSG if
  * `bytes` is too short, the magic is another one, or the length is shorter than a header. */
-int batch_header_decode(struct slice bytes, struct batch_header *out) MUST_CHECK;
+[[nodiscard]] int batch_header_decode(struct slice bytes, struct batch_header *out);
 
 static inline int64_t batch_size(const struct batch_header *h)
 {
@@ -114,7 +114,7 @@ void batch_set_max_timestamp(uint8_t *batch, int64_t ms);
 /* Takes the first whole batch off *rest, and does not check its checksum. Returns 1 and sets
  * `batch` and `h`; 0 if there is no whole batch left (*rest is then empty or an incomplete batch);
  * -EBADMSG if *rest does not begin with a batch. */
-int batch_next(struct slice *rest, struct slice *batch, struct batch_header *h) MUST_CHECK;
+[[nodiscard]] int batch_next(struct slice *rest, struct slice *batch, struct batch_header *h);
 
 /* One record. key, value and headers point into the batch's body. */
 struct record {
@@ -135,13 +135,14 @@ struct record_iter {
 /* Finds the records of a batch. An uncompressed body is returned in place. A compressed one is
  * decompressed into `scratch`, which is cleared first; the body is valid until `scratch` changes.
  * 0, -EBADMSG, -E2BIG (more than limit_bytes) or -ENOTSUP (unknown codec). */
-int batch_body(struct slice batch, const struct batch_header *h, size_t limit_bytes,
-               struct buffer *scratch, struct slice *body) MUST_CHECK;
+[[nodiscard]] int batch_body(struct slice batch, const struct batch_header *h, size_t limit_bytes,
+                             struct buffer *scratch, struct slice *body);
 /* The same for a batch of a log, on threads of which there are many. Such work cannot be refused,
  * so it waits: only one thread of the process has a body above CODEC_FREE_BYTES at a time. Its turn
  * lasts until batch_turn_end(), or its next call. Meanwhile it must wait for nothing. */
-int batch_body_in_turn(struct slice batch, const struct batch_header *h, size_t limit_bytes,
-                       struct buffer *scratch, struct slice *body) MUST_CHECK;
+[[nodiscard]] int batch_body_in_turn(struct slice batch, const struct batch_header *h,
+                                     size_t limit_bytes, struct buffer *scratch,
+                                     struct slice *body);
 void batch_turn_end(struct buffer *scratch); /* a small `scratch` keeps its memory */
 
 static inline struct record_iter record_iter(struct slice body)
@@ -150,10 +151,10 @@ static inline struct record_iter record_iter(struct slice body)
 }
 
 /* Returns 1 and the next record, 0 at the end, or -EBADMSG if a record is broken. */
-int record_next(struct record_iter *it, struct record *out) MUST_CHECK;
+[[nodiscard]] int record_next(struct record_iter *it, struct record *out);
 
 /* Takes one header off record.headers. Returns 1, 0 at the end, or -EBADMSG. */
-int record_header_next(struct slice *headers, struct slice *key, struct slice *value) MUST_CHECK;
+[[nodiscard]] int record_header_next(struct slice *headers, struct slice *key, struct slice *value);
 
 static inline int64_t record_timestamp(const struct batch_header *h, const struct record *r)
 {
@@ -170,7 +171,7 @@ struct control_record {
 };
 
 /* Reads the marker of a control batch. 0 or -EBADMSG. */
-int batch_control_decode(struct slice batch, struct control_record *out) MUST_CHECK;
+[[nodiscard]] int batch_control_decode(struct slice batch, struct control_record *out);
 
 /*
  * Builds one batch. The defaults after batch_builder_init() are: no producer, offset 0, leader
@@ -189,8 +190,8 @@ void batch_builder_deinit(struct batch_builder *b);
 void batch_builder_append(struct batch_builder *b, int64_t timestamp, struct slice key,
                           struct slice value, struct slice headers, int32_t headers_count);
 /* Appends the finished batch to `out`. 0, or -ENOTSUP or -ENOMEM from the codec. */
-int batch_builder_finish(struct batch_builder *b, int codec, int level,
-                         struct buffer *out) MUST_CHECK;
+[[nodiscard]] int batch_builder_finish(struct batch_builder *b, int codec, int level,
+                                       struct buffer *out);
 
 /* Appends the marker that ends a transaction of (producer_id, producer_epoch) to `out`. */
 void batch_build_control(struct buffer *out, int64_t producer_id, int16_t producer_epoch,

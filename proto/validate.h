@@ -60,7 +60,7 @@ struct validated {
  *   ERR_NOT_LEADER_OR_FOLLOWER   the bill's payer has no memory now; producers send it again */
 enum error_code validate_produce(struct slice records, const struct validate_rules *rules,
                                  int64_t now_ms, struct arena *arena, struct buffer *scratch,
-                                 struct validated *out) MUST_CHECK;
+                                 struct validated *out);
 
 /* Makes the bytes that go to the log. Usually this is v->batch itself, with changed timestamps. So
  * its memory must be writable: it is the request's buffer. Otherwise a new batch is built into
@@ -69,4 +69,4 @@ enum error_code validate_produce(struct slice records, const struct validate_rul
  *   ERR_MESSAGE_TOO_LARGE   in the topic's codec, the batch exceeds max.message.bytes */
 enum error_code validated_finish(struct validated *v, const struct validate_rules *rules,
                                  int64_t now_ms, struct buffer *scratch, struct buffer *rebuilt,
-                                 struct slice *batch) MUST_CHECK;
+                                 struct slice *batch);

@@ -6,7 +6,7 @@
 
 /* Reads the body, and refuses names that the route does not have: a misspelled dry_run must not
  * delete anything. */
-bool arguments_check(struct call *c) MUST_CHECK;
+[[nodiscard]] bool arguments_check(struct call *c);
 
 /* Returns NULL if it is not given, or null. The parameter `name` replaces a "-" in the path,
  * because a path cannot hold every name. */

@@ -105,7 +105,7 @@ bool call_sees_cluster(struct call *c);
 /* Charges memory to the caller before it is taken. call_charge() fails the call if the caller's
  * share is used up, and returns call_ok(). call_has_memory() only tells, on any thread. */
 bool call_charge(struct call *c, size_t bytes);
-bool call_has_memory(struct call *c, size_t bytes) MUST_CHECK;
+[[nodiscard]] bool call_has_memory(struct call *c, size_t bytes);
 bool call_refuse_memory(struct call *c); /* returns false */
 
 #define CALL_ARRAY(c, type, count) ((type *)arena_need(&(c)->arena, sizeof(type) * (size_t)(count)))
@@ -115,9 +115,9 @@ void call_scratch_end(struct call *c, struct arena kept);
 
 /* Sends `out` as the next lines of a stream, and waits until the client has taken them. Returns
  * false if the stream has to end. */
-bool call_flush(struct call *c) MUST_CHECK;
+[[nodiscard]] bool call_flush(struct call *c);
 /* Returns false if the call has to end. */
-bool call_pause(struct call *c, int64_t ms) MUST_CHECK;
+[[nodiscard]] bool call_pause(struct call *c, int64_t ms);
 
 /* For console.c: makes `out` ready to be sent, and sends it. call_finish() frees the call. */
 void call_seal(struct call *c);

@@ -14,11 +14,11 @@ void logins_end(struct logins *l, struct slice user);
 /* Returns why this caller gets no console at all, or NULL. `local`: it is on this machine. */
 const char *login_refusal(const struct call *c, bool local);
 /* Sets c->user. Fails the call if its route needs a login and there is none. */
-bool login_check(struct call *c) MUST_CHECK;
+[[nodiscard]] bool login_check(struct call *c);
 /* Call it once after each login_check(), when the route has run. */
 void login_leave(struct call *c);
 /* For streams: fails the call if the login has ended meanwhile. */
-bool login_lasts(struct call *c) MUST_CHECK;
+[[nodiscard]] bool login_lasts(struct call *c);
 /* Fails the call if this node no longer trusts its users and ACLs, unless a super user only asks
  * for a description (broker/core/requests/rights.h). */
 bool login_is_trusted(struct call *c, bool describes);

@@ -36,14 +36,14 @@ void doctor_cause(struct doctor *d, const struct cause_row *row);
 void doctor_cause_json(struct buffer *b, const struct cause_row *row);
 
 /* Asks without printing. 0 or -errno. A connection that fails is closed and set to NULL. */
-int doctor_try(struct cluster *c, struct channel **channel, int16_t api_key, const void *in,
-               void *out, int64_t timeout_ms) MUST_CHECK;
+[[nodiscard]] int doctor_try(struct cluster *c, struct channel **channel, int16_t api_key,
+                             const void *in, void *out, int64_t timeout_ms);
 /* How long to wait for an answer that may be large. It is short once something is wrong. */
 int64_t doctor_wait_ms(const struct doctor *d);
 /* Returns true if the broker answered. If it is silent, that is a finding, and later checks leave
  * it out. */
-bool doctor_ask(struct doctor *d, struct cluster_node *node, int16_t api_key, const void *in,
-                void *out) MUST_CHECK;
+[[nodiscard]] bool doctor_ask(struct doctor *d, struct cluster_node *node, int16_t api_key,
+                              const void *in, void *out);
 
 /* Connects to the brokers, and reads the newest metadata that one of them has. */
 int doctor_nodes(struct doctor *d, struct metadata_response *m);

@@ -6,4 +6,4 @@
 /* Prints a line with the time, its age and the sentence. */
 void events_print(const char *indent, const struct events_row *row);
 /* Returns an exit status, after saying so if this cluster records no events. */
-int events_require(const struct cluster *c) MUST_CHECK;
+[[nodiscard]] int events_require(const struct cluster *c);

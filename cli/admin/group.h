@@ -32,20 +32,20 @@ struct group {
 
 /* The result is in the cluster's arena, except for the parts. The caller frees those with
  * vec_deinit(&g->parts), also after an error. */
-int group_read(struct cluster *c, struct slice id, struct group *out) MUST_CHECK;
+[[nodiscard]] int group_read(struct cluster *c, struct slice id, struct group *out);
 /* The same, but a group that does not exist is an empty one, with its error_code. */
-int group_look(struct cluster *c, struct slice id, struct group *out) MUST_CHECK;
+[[nodiscard]] int group_look(struct cluster *c, struct slice id, struct group *out);
 /* Adds the partitions that TOPIC or TOPIC:0,2 names. */
-int group_add_named(struct cluster *c, struct group *g, const char *text) MUST_CHECK;
+[[nodiscard]] int group_add_named(struct cluster *c, struct group *g, const char *text);
 /* Adds the other partitions of the group's topics, and finds the first offsets. */
-int group_add_others(struct cluster *c, struct group *g) MUST_CHECK;
+[[nodiscard]] int group_add_others(struct cluster *c, struct group *g);
 /* The caller reports the error in `result`. */
-int group_ask_to_delete(struct cluster *c, struct slice id,
-                        struct delete_groups_result *result) MUST_CHECK;
+[[nodiscard]] int group_ask_to_delete(struct cluster *c, struct slice id,
+                                      struct delete_groups_result *result);
 /* Commits offsets for a group without members. The places of a topic stand together. */
-int group_commit(struct cluster *c, struct slice group, const struct place *places,
-                 size_t count) MUST_CHECK;
+[[nodiscard]] int group_commit(struct cluster *c, struct slice group, const struct place *places,
+                               size_t count);
 /* The same, but the offsets expire after this time, not by offsets.retention.minutes. */
-int group_commit_for(struct cluster *c, struct slice group, const struct place *places,
-                     size_t count, int64_t retention_ms) MUST_CHECK;
+[[nodiscard]] int group_commit_for(struct cluster *c, struct slice group,
+                                   const struct place *places, size_t count, int64_t retention_ms);
 struct group_part *group_part(struct group *g, struct slice topic, int32_t partition);

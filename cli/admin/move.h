@@ -16,17 +16,17 @@ struct move_plan {
 };
 
 /* move.c: returns once the metadata of all brokers shows what the first one knows. */
-int move_await_brokers(struct cluster *c) MUST_CHECK;
+[[nodiscard]] int move_await_brokers(struct cluster *c);
 
 /* move_plan.c: makes the plan from the words and --to, or from the file of --plan. */
-int plan_read(struct cluster *c, const struct args *a, struct move_plan *out) MUST_CHECK;
+[[nodiscard]] int plan_read(struct cluster *c, const struct args *a, struct move_plan *out);
 
 /* move_check.c: refuses a plan of which the cluster would refuse a part. */
-int plan_check(struct cluster *c, const struct move_plan *plan) MUST_CHECK;
+[[nodiscard]] int plan_check(struct cluster *c, const struct move_plan *plan);
 bool plan_names_folders(const struct move_plan *plan);
 
 /* move_throttle.c: sets Kafka's throttle (KIP-73) for the plan's replicas and brokers. */
-int throttle_set(struct cluster *c, const struct move_plan *plan, int64_t bytes_per_s,
-                 bool dry) MUST_CHECK;
+[[nodiscard]] int throttle_set(struct cluster *c, const struct move_plan *plan, int64_t bytes_per_s,
+                               bool dry);
 /* Removes the throttles of moves. A topic's throttle on all replicas, "*", stays. */
-int throttle_remove(struct cluster *c) MUST_CHECK;
+[[nodiscard]] int throttle_remove(struct cluster *c);

@@ -15,7 +15,7 @@ struct operating {
 };
 
 /* Sends a request in its newest version. It connects first if necessary. */
-int operate_ask(struct operating *o, int16_t api_key, const void *in, void *out) MUST_CHECK;
+[[nodiscard]] int operate_ask(struct operating *o, int16_t api_key, const void *in, void *out);
 /* Prints a result. `ok` is false while something is wrong or unfinished. */
 void operate_tell(const struct cluster *c, bool ok, const char *format, ...) PRINTF(3, 4);
 
@@ -26,10 +26,10 @@ int operate_restart_check(struct operating *o, int32_t node_id, bool waits);
 int operate_drain(struct operating *o, const char *broker, bool cancel);
 int operate_voters(struct operating *o, const char *count);
 /* Runs a SELECT on the metadata. *result is JSON with "columns", "rows" and "cut". */
-int operate_query(struct cluster *c, const char *command, const char *query,
-                  struct slice *result) MUST_CHECK;
+[[nodiscard]] int operate_query(struct cluster *c, const char *command, const char *query,
+                                struct slice *result);
 
 /* Says so, and fails, unless the connected broker is a Millrace that knows `level`. */
-int operate_needs_level(const struct cluster *c, int level, const char *command) MUST_CHECK;
+[[nodiscard]] int operate_needs_level(const struct cluster *c, int level, const char *command);
 /* From this level on, a broker serves these commands to clients. */
 #define OPERATE_LEVEL 4

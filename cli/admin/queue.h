@@ -10,6 +10,6 @@
 int queue_check(struct cluster *c, struct slice group);
 
 /* Like group_read() and group_commit(), with a queue's start offsets as the committed ones. */
-int queue_starts_read(struct cluster *c, struct slice group, struct group *out) MUST_CHECK;
-int queue_starts_set(struct cluster *c, struct slice group, const struct place *places,
-                     size_t count) MUST_CHECK;
+[[nodiscard]] int queue_starts_read(struct cluster *c, struct slice group, struct group *out);
+[[nodiscard]] int queue_starts_set(struct cluster *c, struct slice group,
+                                   const struct place *places, size_t count);

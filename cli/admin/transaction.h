@@ -12,11 +12,12 @@ struct transactions {
 };
 
 /* Asks every broker, and fails if one cannot answer. The caller calls vec_deinit(). */
-int transactions_list(struct cluster *c, const struct list_transactions_request *in,
-                      struct transactions *out) MUST_CHECK;
+[[nodiscard]] int transactions_list(struct cluster *c, const struct list_transactions_request *in,
+                                    struct transactions *out);
 /* A list leaves out the ids that the user may not describe, and does not tell. This fails unless
  * the user may describe every id that there can be. */
-int transactions_need_all(struct cluster *c) MUST_CHECK;
+[[nodiscard]] int transactions_need_all(struct cluster *c);
 /* Asks the id's coordinator. */
-int transaction_describe(struct cluster *c, struct slice id, struct cluster_node **coordinator,
-                         const struct describe_transactions_transaction_state **out) MUST_CHECK;
+[[nodiscard]] int transaction_describe(struct cluster *c, struct slice id,
+                                       struct cluster_node **coordinator,
+                                       const struct describe_transactions_transaction_state **out);

@@ -16,6 +16,6 @@ void load_free(struct load *l);
 /* Runs a step until all its records are acknowledged, or until delivery.timeout.ms after the last
  * one was due. Returns an exit status. It is 0 after that timeout too. After a signal it is 128
  * plus the signal's number, and nothing was said. */
-int load_run(struct load *l, struct step *s) MUST_CHECK;
+[[nodiscard]] int load_run(struct load *l, struct step *s);
 /* The last error for which records of this step were sent again, or ERR_NONE. */
 int16_t load_error(const struct load *l);

@@ -14,9 +14,9 @@ struct own_topic {
  * are connected. */
 int64_t own_topic_room(struct cluster *c);
 /* Chooses the name, and checks that the cluster would create and delete it. Changes nothing. */
-int own_topic_prepare(struct own_topic *t, struct cluster *c, const struct args *a,
-                      const struct plan *p) MUST_CHECK;
+[[nodiscard]] int own_topic_prepare(struct own_topic *t, struct cluster *c, const struct args *a,
+                                    const struct plan *p);
 /* Call own_topic_remove() afterwards, also if this fails. */
-int own_topic_create(struct own_topic *t, struct cluster *c) MUST_CHECK;
+[[nodiscard]] int own_topic_create(struct own_topic *t, struct cluster *c);
 /* Tries for some time, and at any broker. Clears may_exist, or says how to remove it by hand. */
-int own_topic_remove(struct own_topic *t, struct cluster *c) MUST_CHECK;
+[[nodiscard]] int own_topic_remove(struct own_topic *t, struct cluster *c);

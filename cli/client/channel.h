@@ -43,12 +43,12 @@ struct channel {
 };
 
 /* Prepares the rules from the settings. Returns an exit status after saying what is wrong. */
-int login_rules_read(struct login_rules *r, struct settings *s) MUST_CHECK;
+[[nodiscard]] int login_rules_read(struct login_rules *r, struct settings *s);
 
 /* Returns 0, or -errno with the reason in `why`. -EACCES: the broker refused the credentials.
  * -ETIMEDOUT may come early: a node that has not reached its cluster closes after some seconds. */
-int channel_open(const struct login_rules *r, const char *host, int32_t port, struct channel **out,
-                 struct buffer *why) MUST_CHECK;
+[[nodiscard]] int channel_open(const struct login_rules *r, const char *host, int32_t port,
+                               struct channel **out, struct buffer *why);
 /* NULL is allowed. */
 void channel_close(struct channel *c);
 
@@ -66,21 +66,22 @@ bool channel_has_sent(const struct channel *c);
 void channel_send_behind(struct channel *c, int16_t api_key, int16_t version, const void *in);
 /* Sends and receives what is possible now. Returns 1 if the answer is there, 0 if not, or -errno.
  * After an error the connection can only be closed. */
-int channel_turn(struct channel *c) MUST_CHECK;
+[[nodiscard]] int channel_turn(struct channel *c);
 /* What poll() should wait for. */
 short channel_events(const struct channel *c);
 /* Decodes the answer that channel_turn() found. It points into the connection's memory, and is
  * valid until the next request or turn. 0 or -errno. */
-int channel_answer(struct channel *c, struct arena *arena, void *out) MUST_CHECK;
+[[nodiscard]] int channel_answer(struct channel *c, struct arena *arena, void *out);
 
 /* channel_send(), channel_turn() and channel_answer() in one. The answer's data is copied to the
  * arena. -ETIMEDOUT after timeout_ms of silence. -ENOTSUP if a proxy does not pass this request;
  * then the connection can still be used. */
-int channel_ask(struct channel *c, int16_t api_key, int16_t version, const void *in,
-                struct arena *arena, void *out, int64_t timeout_ms) MUST_CHECK;
+[[nodiscard]] int channel_ask(struct channel *c, int16_t api_key, int16_t version, const void *in,
+                              struct arena *arena, void *out, int64_t timeout_ms);
 /* The reason for an error of channel_ask(), for people. */
 const char *channel_error(int rc);
 /* The same as channel_ask(), but `in` and `out` have their newest form in any version
  * (proto/client/singly.h). */
-int channel_ask_any(struct channel *c, int16_t api_key, int16_t version, const void *in,
-                    struct arena *arena, void *out, int64_t timeout_ms) MUST_CHECK;
+[[nodiscard]] int channel_ask_any(struct channel *c, int16_t api_key, int16_t version,
+                                  const void *in, struct arena *arena, void *out,
+                                  int64_t timeout_ms);

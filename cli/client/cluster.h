@@ -36,30 +36,30 @@ struct cluster {
 };
 
 /* Connects to the first of bootstrap.servers that answers. */
-int cluster_start(struct cluster *c) MUST_CHECK;
+[[nodiscard]] int cluster_start(struct cluster *c);
 void cluster_stop(struct cluster *c);
 /* Reads `rules` and `servers` from the settings. cluster_start() begins with it. */
-int cluster_prepare(struct cluster *c) MUST_CHECK;
+[[nodiscard]] int cluster_prepare(struct cluster *c);
 
 /* The newest version that both sides know, and at most version_max. -1 after saying that the broker
  * is too old. */
 int16_t cluster_version(const struct channel *channel, int16_t api_key, int16_t version_max);
 /* Asks a broker; NULL: the first one. `out` is the API's response struct. */
-int cluster_ask(struct cluster *c, struct channel *channel, int16_t api_key, int16_t version_max,
-                const void *in, void *out) MUST_CHECK;
+[[nodiscard]] int cluster_ask(struct cluster *c, struct channel *channel, int16_t api_key,
+                              int16_t version_max, const void *in, void *out);
 /* Connects to a broker, unless that is done. */
-int cluster_connect(struct cluster *c, int32_t node_id, struct channel **out) MUST_CHECK;
+[[nodiscard]] int cluster_connect(struct cluster *c, int32_t node_id, struct channel **out);
 struct cluster_node *cluster_node(struct cluster *c, int32_t node_id);
 /* Connects to the broker that coordinates a group. */
-int cluster_coordinator(struct cluster *c, struct slice group, struct channel **out) MUST_CHECK;
+[[nodiscard]] int cluster_coordinator(struct cluster *c, struct slice group, struct channel **out);
 
 /* Asks for topics by name; count -1: all. Also learns where the brokers are. */
-int cluster_metadata(struct cluster *c, const struct slice *names, int32_t count,
-                     struct metadata_response *out) MUST_CHECK;
+[[nodiscard]] int cluster_metadata(struct cluster *c, const struct slice *names, int32_t count,
+                                   struct metadata_response *out);
 /* The same, but a topic with an error ends the command. This function and the others that look for
  * leaders replace a first broker that is left behind. */
-int cluster_topics(struct cluster *c, const struct slice *names, int32_t count,
-                   struct metadata_response *out) MUST_CHECK;
+[[nodiscard]] int cluster_topics(struct cluster *c, const struct slice *names, int32_t count,
+                                 struct metadata_response *out);
 
 /* --- for commands that go on while brokers come and go --- */
 
@@ -68,9 +68,9 @@ struct arena cluster_scratch(struct cluster *c);
 void cluster_scratch_end(struct cluster *c, struct arena kept);
 /* These print no errors. They return false if it is not possible now. Another broker is asked if
  * the first one has gone. */
-bool cluster_metadata_again(struct cluster *c, const struct slice *names, int32_t count,
-                            struct metadata_response *out) MUST_CHECK;
-bool cluster_stream(struct cluster *c, struct cluster_node *node) MUST_CHECK;
+[[nodiscard]] bool cluster_metadata_again(struct cluster *c, const struct slice *names,
+                                          int32_t count, struct metadata_response *out);
+[[nodiscard]] bool cluster_stream(struct cluster *c, struct cluster_node *node);
 void cluster_stream_close(struct cluster_node *node);
 /* Waits until a stream, or input_fd (-1: none), has something to do, or for wait_ms. Returns
  * poll()'s results for the nodes in their order, then for input_fd. The caller frees them. */
@@ -81,8 +81,8 @@ struct pollfd *cluster_wait_us(const struct cluster *c, int input_fd, int64_t wa
  * or if deadline_ms (clock_monotonic_ms) has come. */
 bool cluster_again(int16_t error_code, int64_t deadline_ms);
 /* Asks for the one topic of `in` until the first broker knows it, and reports a refusal. */
-int cluster_topic_await(struct cluster *c, const struct metadata_request *in, int64_t timeout_ms,
-                        struct metadata_response *out) MUST_CHECK;
+[[nodiscard]] int cluster_topic_await(struct cluster *c, const struct metadata_request *in,
+                                      int64_t timeout_ms, struct metadata_response *out);
 void pause_ms(int ms);
 /* Turns a command's words into an array of names. */
 struct slice *cluster_names(struct cluster *c, char **words, int count);

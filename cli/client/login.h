@@ -4,4 +4,4 @@
 #include "cli/client/channel.h"
 
 /* Returns 0, or -errno with the reason in `why`. */
-int login(const struct login_rules *r, struct channel *c, struct buffer *why) MUST_CHECK;
+[[nodiscard]] int login(const struct login_rules *r, struct channel *c, struct buffer *why);

@@ -21,16 +21,16 @@ struct place {
 size_t places_of(struct cluster *c, const struct metadata_response *m, struct place **out);
 void places_ask_for(struct place *places, size_t count, int64_t timestamp);
 /* Prints the first error of the places, and returns the exit status. */
-int places_say_errors(const struct place *places, size_t count) MUST_CHECK;
+[[nodiscard]] int places_say_errors(const struct place *places, size_t count);
 
 /* Fills in the offsets. The places of a topic have to stand together. Leaders that change are
  * followed for wait_ms. After that a place has its error code. Returns an exit status other than 0
  * if a broker could not be asked at all. */
-int offsets_ask(struct cluster *c, struct place *places, size_t count, int8_t isolation,
-                int64_t wait_ms) MUST_CHECK;
+[[nodiscard]] int offsets_ask(struct cluster *c, struct place *places, size_t count,
+                              int8_t isolation, int64_t wait_ms);
 
 /* Turns a position into an offset for each place. A time that no record has reached gives the end.
  * Offsets outside the partition become its first offset or its end, with a warning. The places'
  * errors remain as offsets_ask() leaves them. */
-int offsets_resolve(struct cluster *c, struct place *places, size_t count, struct position position,
-                    int8_t isolation) MUST_CHECK;
+[[nodiscard]] int offsets_resolve(struct cluster *c, struct place *places, size_t count,
+                                  struct position position, int8_t isolation);

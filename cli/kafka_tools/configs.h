@@ -48,6 +48,6 @@ struct configs_changes {
 };
 
 /* Quotas, and the passwords of users. */
-int clients_describe(struct tool_call *t, const struct entities *e) MUST_CHECK;
-int clients_alter(struct tool_call *t, const struct entities *e,
-                  const struct configs_changes *c) MUST_CHECK;
+[[nodiscard]] int clients_describe(struct tool_call *t, const struct entities *e);
+[[nodiscard]] int clients_alter(struct tool_call *t, const struct entities *e,
+                                const struct configs_changes *c);

@@ -12,7 +12,7 @@ struct formatter {
 };
 
 /* Returns an exit status. */
-int formatter_read(struct tool_call *t, struct formatter *f) MUST_CHECK;
+[[nodiscard]] int formatter_read(struct tool_call *t, struct formatter *f);
 /* Appends one record. Returns false, and appends nothing, if a deserializer cannot read it. */
-bool formatter_write(const struct formatter *f, const struct shown *r,
-                     struct buffer *out) MUST_CHECK;
+[[nodiscard]] bool formatter_write(const struct formatter *f, const struct shown *r,
+                                   struct buffer *out);

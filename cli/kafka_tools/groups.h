@@ -5,8 +5,8 @@
 #include "cli/kafka_tools/tool.h"
 
 /* Connects, and finds the groups of --group or --all-groups, as the keys of `out`. */
-int groups_chosen(struct tool_call *t, struct pairs *out) MUST_CHECK;
+[[nodiscard]] int groups_chosen(struct tool_call *t, struct pairs *out);
 /* Adds the partitions of each --topic, which is TOPIC or TOPIC:0,2, to the parts of `out`. */
-int groups_partitions(struct tool_call *t, struct group *out) MUST_CHECK;
+[[nodiscard]] int groups_partitions(struct tool_call *t, struct group *out);
 int consumer_groups_describe(struct tool_call *t);
 int consumer_groups_reset(struct tool_call *t);

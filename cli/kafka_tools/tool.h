@@ -56,7 +56,7 @@ struct tool_call {
 
 /* --- options.c --- */
 
-int call_parse(struct tool_call *t, int count, char **words) MUST_CHECK;
+[[nodiscard]] int call_parse(struct tool_call *t, int count, char **words);
 void call_usage(const struct tool *tool);
 bool call_is(const struct call_option *given, const char *name);
 /* The option's value; NULL: it was not given. */
@@ -67,10 +67,10 @@ const char *call_next(const struct tool_call *t, const char *name, size_t *at);
 /* How many of these options were given. The names have blanks between them. */
 int call_count(const struct tool_call *t, const char *names);
 /* Refuses more than one of these options, or fewer than `least`. */
-int call_one_of(const struct tool_call *t, const char *names, int least) MUST_CHECK;
+[[nodiscard]] int call_one_of(const struct tool_call *t, const char *names, int least);
 /* If the option was not given, *out stays. */
-int call_number(const struct tool_call *t, const char *name, int64_t min, int64_t max,
-                int64_t *out) MUST_CHECK;
+[[nodiscard]] int call_number(const struct tool_call *t, const char *name, int64_t min, int64_t max,
+                              int64_t *out);
 
 /* Properties of a reader or a formatter, or settings. Their values are kept as they are. */
 struct pairs {
@@ -84,32 +84,32 @@ struct pairs {
 void pairs_put(struct tool_call *t, struct pairs *p, struct slice key, struct slice value);
 struct slice pairs_get(const struct pairs *p, const char *key, const char *absent);
 /* Reads a properties file. */
-int pairs_read(struct tool_call *t, struct pairs *p, const char *path) MUST_CHECK;
+[[nodiscard]] int pairs_read(struct tool_call *t, struct pairs *p, const char *path);
 /* Reads the file of one option and the key=value of another. Keys that are not `known` have no
  * effect, as in Kafka, and are named. Switches must be true or false. */
-int pairs_gather(struct tool_call *t, struct pairs *p, const char *file_option, const char *option,
-                 const char *known) MUST_CHECK;
+[[nodiscard]] int pairs_gather(struct tool_call *t, struct pairs *p, const char *file_option,
+                               const char *option, const char *known);
 bool pairs_is_true(const struct pairs *p, const char *key, bool absent);
 
 /* --- session.c --- */
 
 /* Reads the client's files and properties. */
-int call_settings(struct tool_call *t) MUST_CHECK;
+[[nodiscard]] int call_settings(struct tool_call *t);
 /* Connects. Like Kafka's tools, it waits a minute for a broker that is not there yet. */
-int call_connect(struct tool_call *t) MUST_CHECK;
+[[nodiscard]] int call_connect(struct tool_call *t);
 /* Asks the bootstrap broker in the newest version that both know. */
-int call_ask(struct tool_call *t, int16_t api_key, const void *in, void *out) MUST_CHECK;
+[[nodiscard]] int call_ask(struct tool_call *t, int16_t api_key, const void *in, void *out);
 /* The brokers, sorted by id. Each of them is a node of t->cluster, unless it is fenced. */
-int call_brokers(struct tool_call *t, bool fenced,
-                 struct describe_cluster_response *out) MUST_CHECK;
+[[nodiscard]] int call_brokers(struct tool_call *t, bool fenced,
+                               struct describe_cluster_response *out);
 /* The caller frees *out. */
-int pattern_read(struct slice text, struct regex **out) MUST_CHECK;
+[[nodiscard]] int pattern_read(struct slice text, struct regex **out);
 /* Marks the topics of a list of expressions, and names each expression that matches none. As in
  * Kafka, a comma means "or", and blanks and outer quotes do not count. */
-int topics_mark(const struct tool_call *t, struct slice list, const struct metadata_response *m,
-                bool *marked) MUST_CHECK;
+[[nodiscard]] int topics_mark(const struct tool_call *t, struct slice list,
+                              const struct metadata_response *m, bool *marked);
 /* The topics, sorted by name. `pattern` is such a list; NULL: all. */
-int call_topics(struct tool_call *t, const char *pattern, bool internal,
-                struct metadata_response *out) MUST_CHECK;
+[[nodiscard]] int call_topics(struct tool_call *t, const char *pattern, bool internal,
+                              struct metadata_response *out);
 /* The groups of all brokers, sorted by name. */
-int call_groups(struct tool_call *t, struct list_groups_response *out) MUST_CHECK;
+[[nodiscard]] int call_groups(struct tool_call *t, struct list_groups_response *out);

@@ -5,5 +5,5 @@
 
 /* Connects, and finds the topics of --topic or --topic-id. It is an error if there is none, unless
  * --if-exists is given. */
-int topics_find(struct tool_call *t, struct metadata_response *out) MUST_CHECK;
+[[nodiscard]] int topics_find(struct tool_call *t, struct metadata_response *out);
 int topics_describe(struct tool_call *t);

@@ -5,7 +5,7 @@
 
 /* back_check.c. Reads what the partitions of one topic have to send, and refuses what the source
  * would refuse midway. */
-int back_check(struct sides *s, const struct way *ways, size_t count) MUST_CHECK;
+[[nodiscard]] int back_check(struct sides *s, const struct way *ways, size_t count);
 
 /* The source's end of each partition of a topic. */
 struct back_ends {
@@ -15,4 +15,4 @@ struct back_ends {
 
 /* back_groups.c. Gives the source the offsets of groups and queues that are further on here.
  * `topics` maps names to struct back_ends. *groups counts those that the source has then. */
-int back_groups_send(struct sides *s, const struct map *topics, int64_t *groups) MUST_CHECK;
+[[nodiscard]] int back_groups_send(struct sides *s, const struct map *topics, int64_t *groups);

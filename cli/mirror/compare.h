@@ -20,11 +20,11 @@ struct comparing {
 };
 
 /* Sets `compacted` and `expired_ms` from the topic's settings. Returns an exit status. */
-int compare_rules_read(struct cluster *c, struct slice topic, struct comparing *w) MUST_CHECK;
+[[nodiscard]] int compare_rules_read(struct cluster *c, struct slice topic, struct comparing *w);
 /* Returns an exit status. A difference is no error. */
-int compare_partition(struct comparing *w) MUST_CHECK;
+[[nodiscard]] int compare_partition(struct comparing *w);
 
 /* --- verify.c --- */
 
 /* Refuses a value of --accept that names no difference. Returns an exit status. */
-int accepts_check(const struct args *a) MUST_CHECK;
+[[nodiscard]] int accepts_check(const struct args *a);

@@ -26,7 +26,7 @@ struct cursor {
 };
 
 /* Goes to the next batch. `has` is false at the end. Returns an exit status. */
-int cursor_step(struct cursor *k) MUST_CHECK;
+[[nodiscard]] int cursor_step(struct cursor *k);
 /* Reads `start` again. It stays as it is if the leader does not answer. */
 void cursor_read_start(struct cursor *k);
 void cursor_deinit(struct cursor *k);

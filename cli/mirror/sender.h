@@ -25,9 +25,9 @@ struct mirror_sender {
     int16_t epoch;
 };
 
-int sender_start(struct mirror_sender *s, struct cluster *source) MUST_CHECK;
+[[nodiscard]] int sender_start(struct mirror_sender *s, struct cluster *source);
 /* Refuses a current batch that cannot get its offsets there. */
-int sender_check(const struct way *w) MUST_CHECK;
+[[nodiscard]] int sender_check(const struct way *w);
 /* Sends the current batch of each way that has one, and raises `next`. */
-int sender_send(struct mirror_sender *s, struct way **ways, size_t count) MUST_CHECK;
+[[nodiscard]] int sender_send(struct mirror_sender *s, struct way **ways, size_t count);
 void way_deinit(struct way *w);

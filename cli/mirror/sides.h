@@ -12,15 +12,15 @@ struct sides {
 };
 
 /* These two refuse a broker that has no mirrors, and print the error of the answer. */
-int mirrors_describe(struct cluster *c, const struct describe_mirrors_request *in,
-                     struct describe_mirrors_response *out) MUST_CHECK;
-int mirror_alter(struct cluster *c, const struct alter_mirror_request *in,
-                 struct alter_mirror_response *out) MUST_CHECK;
+[[nodiscard]] int mirrors_describe(struct cluster *c, const struct describe_mirrors_request *in,
+                                   struct describe_mirrors_response *out);
+[[nodiscard]] int mirror_alter(struct cluster *c, const struct alter_mirror_request *in,
+                               struct alter_mirror_response *out);
 /* Returns STATUS_REFUSED if one of them is a problem. */
 int findings_print(const struct cluster *c, const struct mirror_finding *findings, int32_t count);
 
 /* The first word is the mirror, the others are topics. Call sides_close() also after an error. */
-int sides_open(struct sides *s, struct cluster *c, const struct args *a) MUST_CHECK;
+[[nodiscard]] int sides_open(struct sides *s, struct cluster *c, const struct args *a);
 void sides_close(struct sides *s);
 
 /* The next question connects again. The second one says so, and waits a moment. */
@@ -28,8 +28,8 @@ void connections_close(struct cluster *c);
 void connections_renew(struct cluster *c);
 
 /* Like offsets_ask(), but it waits for a broker that is down, and says the errors of the places. */
-int offsets_await(struct cluster *c, struct place *places, size_t count,
-                  int8_t isolation) MUST_CHECK;
+[[nodiscard]] int offsets_await(struct cluster *c, struct place *places, size_t count,
+                                int8_t isolation);
 
 /* The offsets of one partition on one side. */
 struct bounds {
@@ -38,8 +38,8 @@ struct bounds {
     bool moved; /* the end has moved while the others were read */
 };
 /* One for each partition of the topic, in the cluster's arena. *count is 0 without the topic. */
-int bounds_read(struct cluster *c, struct slice topic, struct bounds **out,
-                int32_t *count) MUST_CHECK;
+[[nodiscard]] int bounds_read(struct cluster *c, struct slice topic, struct bounds **out,
+                              int32_t *count);
 
 /* A partition, and where its leader was last. */
 struct lead {
@@ -48,8 +48,8 @@ struct lead {
     int32_t partition, leader;
 };
 /* Asks the leader once. The answer is in `arena`. Returns false if there is none. */
-bool lead_ask(struct lead *l, int16_t api_key, int16_t version_max, const void *in,
-              struct arena *arena, void *out) MUST_CHECK;
+[[nodiscard]] bool lead_ask(struct lead *l, int16_t api_key, int16_t version_max, const void *in,
+                            struct arena *arena, void *out);
 /* Call it after an error. If it returns true, the leader was looked up again and the request may be
  * repeated. Errors that do not pass, and the deadline (clock_monotonic_ms), return false. */
 bool lead_again(struct lead *l, int16_t error_code, int64_t deadline_ms);

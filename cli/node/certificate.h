@@ -11,9 +11,9 @@
 void certificate_make_authority(struct buffer *pem);
 /* The same for CN=node-ID, as a server and as a client. `hosts` was made by certificate_add_host().
  * Returns false if the authority cannot sign. */
-bool certificate_make_node(const struct tls_pack *authority, int32_t id, struct slice hosts,
-                           struct buffer *pem) MUST_CHECK;
+[[nodiscard]] bool certificate_make_node(const struct tls_pack *authority, int32_t id,
+                                         struct slice hosts, struct buffer *pem);
 /* Returns false if `host` is neither a host's name nor an address. */
-bool certificate_add_host(struct buffer *hosts, const char *host) MUST_CHECK;
+[[nodiscard]] bool certificate_add_host(struct buffer *hosts, const char *host);
 /* Appends PEM. `key` may be NULL. */
 void certificate_append(struct buffer *pem, X509 *certificate, EVP_PKEY *key);

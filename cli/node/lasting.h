@@ -5,4 +5,4 @@
 
 /* MILLRACE_TEMPORARY_MOUNTS lists the mount points that are deleted with the container, between
  * commas. Refuses a store's folder or URL that is on one of them. Returns an exit status. */
-int lasting_check(const char *url) MUST_CHECK;
+[[nodiscard]] int lasting_check(const char *url);

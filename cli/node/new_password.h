@@ -12,4 +12,4 @@ struct new_password {
 
 /* Asks twice on the terminal, or takes the first line of standard input. Returns 0, or -errno after
  * printing the reason to standard error. The caller wipes *out after its use. */
-int new_password_read(const char *user, struct new_password *out) MUST_CHECK;
+[[nodiscard]] int new_password_read(const char *user, struct new_password *out);

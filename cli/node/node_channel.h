@@ -9,5 +9,5 @@
 const struct listener_address *node_channel_listener(const struct config *c);
 const char *node_channel_host(const struct listener_address *a);
 /* As channel_open(). -ENOKEY: the node's certificate cannot be loaded, which is logged. */
-int node_channel_open(const struct config *c, const struct listener_address *a, int64_t connect_ms,
-                      struct channel **out, struct buffer *why) MUST_CHECK;
+[[nodiscard]] int node_channel_open(const struct config *c, const struct listener_address *a,
+                                    int64_t connect_ms, struct channel **out, struct buffer *why);

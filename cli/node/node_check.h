@@ -7,7 +7,7 @@
 #include "broker/core/config/config.h"
 
 /* Checks the settings, and completes `c`. A server calls it before anything else. */
-int node_check(struct config *c) MUST_CHECK;
+[[nodiscard]] int node_check(struct config *c);
 /* Opens and closes the parts that check their own settings and read files for that: TLS, logins and
  * the store. It calls what the start calls, so a server need not. `c` has passed node_check(). */
-int node_check_parts(const struct config *c) MUST_CHECK;
+[[nodiscard]] int node_check_parts(const struct config *c);

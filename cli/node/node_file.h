@@ -7,6 +7,6 @@
 
 /* Reads the file that is the command's first word, if it has words. Then it reads the environment,
  * and then the --set options. */
-int node_file_gather(struct config *c, const struct args *a) MUST_CHECK;
+[[nodiscard]] int node_file_gather(struct config *c, const struct args *a);
 /* Initializes `c`, gathers, and checks. The caller calls config_deinit(), also after an error. */
-int node_file_read(struct config *c, const struct args *a) MUST_CHECK;
+[[nodiscard]] int node_file_read(struct config *c, const struct args *a);

@@ -6,12 +6,12 @@
 
 /* Reads --store-config, and the environment. The caller calls config_deinit(), also after an
  * error. */
-int store_config_read(struct config *c, const struct args *a) MUST_CHECK;
+[[nodiscard]] int store_config_read(struct config *c, const struct args *a);
 /* Reads a time. If the option was not given, *ms stays. */
-int store_time_read(const struct args *a, const char *option, int64_t *ms) MUST_CHECK;
+[[nodiscard]] int store_time_read(const struct args *a, const char *option, int64_t *ms);
 /* Whether --accept has this name, or the older option for it was given. */
 bool restore_accepts(const struct args *a, const char *name);
 /* Refuses names in --accept that the command does not have. */
-int restore_accepts_check(const struct args *a) MUST_CHECK;
+[[nodiscard]] int restore_accepts_check(const struct args *a);
 /* Reads --at, --cluster, --owner, and what --accept says of the choice. */
-int restore_choice_read(struct restore_choice *choice, const struct args *a) MUST_CHECK;
+[[nodiscard]] int restore_choice_read(struct restore_choice *choice, const struct args *a);

@@ -13,7 +13,7 @@ struct decoding {
     int status; /* of a failure of the registry */
 };
 
-int decoding_start(struct decoding *d, struct cluster *c, const struct args *a) MUST_CHECK;
+[[nodiscard]] int decoding_start(struct decoding *d, struct cluster *c, const struct args *a);
 /* Fails only if the registry does. The record is valid until the next call. */
-int decoding_apply(struct decoding *d, struct shown *record) MUST_CHECK;
-int decoding_end(struct decoding *d) MUST_CHECK;
+[[nodiscard]] int decoding_apply(struct decoding *d, struct shown *record);
+[[nodiscard]] int decoding_end(struct decoding *d);

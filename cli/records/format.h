@@ -46,7 +46,7 @@ struct records_format {
 size_t escapes_replace(char *text);
 
 /* 0, or -EINVAL with the wrong token in *wrong. */
-int format_read(struct records_format *f, const char *text, char *wrong) MUST_CHECK;
+[[nodiscard]] int format_read(struct records_format *f, const char *text, char *wrong);
 void format_deinit(struct records_format *f);
 void format_write(const struct records_format *f, const struct shown *r, struct buffer *out);
 /* kcat's envelope (-J), on one line. */

@@ -19,5 +19,6 @@ struct json_line_rules {
 };
 
 /* Appends the record's headers to `headers`. Returns NULL, or what is wrong with the line. */
-const char *json_line_read(struct arena *arena, struct slice text, struct json_line_rules rules,
-                           struct buffer *headers, struct json_line *out) MUST_CHECK;
+[[nodiscard]] const char *json_line_read(struct arena *arena, struct slice text,
+                                         struct json_line_rules rules, struct buffer *headers,
+                                         struct json_line *out);

@@ -35,11 +35,11 @@ void member_start(struct member *m, struct cluster *c, struct reader *r, struct 
                   const struct slice *topics, int32_t topics_count);
 /* Sends what is due: heartbeats, and the offsets of records that were printed. Returns an exit
  * status. */
-int member_turn(struct member *m) MUST_CHECK;
+[[nodiscard]] int member_turn(struct member *m);
 /* How long reader_turn() may wait. */
 int member_wait_ms(const struct member *m);
 /* Leaves the group. With `printed`, it commits before. Returns an exit status. */
-int member_stop(struct member *m, bool printed) MUST_CHECK;
+[[nodiscard]] int member_stop(struct member *m, bool printed);
 
 /* --- For members of share groups, too --- */
 

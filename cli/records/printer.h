@@ -17,8 +17,8 @@ struct printer {
 };
 
 /* These two return an exit status. printer_end() passes `status` on, unless writing has failed. */
-int printer_read(struct cluster *c, const struct args *a, struct printer *p) MUST_CHECK;
-int printer_end(struct printer *p, int status) MUST_CHECK;
+[[nodiscard]] int printer_read(struct cluster *c, const struct args *a, struct printer *p);
+[[nodiscard]] int printer_end(struct printer *p, int status);
 
 /* `arg` is the printer. Returns false if no further record is wanted. */
 bool printer_print(void *arg, const struct shown *record);

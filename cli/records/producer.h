@@ -37,14 +37,15 @@ struct records_producer {
 };
 
 /* Returns an exit status. */
-int producer_start(struct records_producer *p, struct cluster *c, struct slice topic) MUST_CHECK;
+[[nodiscard]] int producer_start(struct records_producer *p, struct cluster *c, struct slice topic);
 /* Adds a record; partition -1: by its key. Waits while the partition has no room. Returns an exit
  * status. */
-int producer_add(struct records_producer *p, int32_t partition, int64_t timestamp, struct slice key,
-                 struct slice value, struct slice headers, int32_t headers_count) MUST_CHECK;
+[[nodiscard]] int producer_add(struct records_producer *p, int32_t partition, int64_t timestamp,
+                               struct slice key, struct slice value, struct slice headers,
+                               int32_t headers_count);
 /* Sends what there is, and takes answers. Waits for them for at most wait_ms, or until input_fd
  * (-1: none) can be read: then input_ready is set. Returns an exit status. */
-int producer_turn(struct records_producer *p, int input_fd, int wait_ms) MUST_CHECK;
+[[nodiscard]] int producer_turn(struct records_producer *p, int input_fd, int wait_ms);
 /* Sends what is left, and stops the producer. Returns an exit status, which is 0 only if `added`
  * records were acknowledged. */
-int producer_finish(struct records_producer *p, int64_t added) MUST_CHECK;
+[[nodiscard]] int producer_finish(struct records_producer *p, int64_t added);

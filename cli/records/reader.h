@@ -43,14 +43,14 @@ void reader_start(struct reader *r, struct cluster *c, reader_deliver *deliver, 
 void reader_stop(struct reader *r);
 void reader_add(struct reader *r, struct slice topic, int32_t partition, int64_t position);
 /* Lets these partitions, which were added, end at a position. Returns an exit status. */
-int reader_stop_at(struct reader *r, const struct place *places, size_t count,
-                   struct position to) MUST_CHECK;
+[[nodiscard]] int reader_stop_at(struct reader *r, const struct place *places, size_t count,
+                                 struct position to);
 /* Sends the fetches that are due, waits for answers for at most wait_ms, and delivers them. A
  * signal ends the waiting. Returns an exit status. */
-int reader_turn(struct reader *r, int wait_ms) MUST_CHECK;
+[[nodiscard]] int reader_turn(struct reader *r, int wait_ms);
 bool reader_is_done(const struct reader *r);
 /* Looks the leaders up again if `leaders_unknown` is set. Returns an exit status. */
-int reader_find_leaders(struct reader *r) MUST_CHECK;
+[[nodiscard]] int reader_find_leaders(struct reader *r);
 
 struct batch_header;
 struct record;

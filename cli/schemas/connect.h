@@ -13,9 +13,9 @@ struct schemas {
 };
 
 /* By --registry or by the settings. Otherwise it asks the cluster for its own. */
-int schemas_open(struct schemas *r, struct cluster *c, const struct args *a) MUST_CHECK;
+[[nodiscard]] int schemas_open(struct schemas *r, struct cluster *c, const struct args *a);
 /* By these settings alone. */
-int schemas_open_by(struct schemas *r, struct settings *s) MUST_CHECK;
+[[nodiscard]] int schemas_open_by(struct schemas *r, struct settings *s);
 void schemas_close(struct schemas *r);
 
 /* Says why the last request failed. */

@@ -5,5 +5,5 @@
 
 /* Without a `type`, the file's name or its text decides. "-" is the standard input. Returns an exit
  * status. */
-int schema_file_read(struct arena *arena, const char *path, const char *type,
-                     struct sr_version *out) MUST_CHECK;
+[[nodiscard]] int schema_file_read(struct arena *arena, const char *path, const char *type,
+                                   struct sr_version *out);

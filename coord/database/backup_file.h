@@ -44,12 +44,12 @@ struct backup_file {
 };
 
 /* Turns a snapshot into the file of a backup that has no logs yet. */
-int backup_file_begin(const char *path, int32_t node_id, int64_t taken_ms) MUST_CHECK;
+[[nodiscard]] int backup_file_begin(const char *path, int32_t node_id, int64_t taken_ms);
 /* Call backup_file_deinit() afterwards, also after an error. */
-int backup_file_read(const char *path, struct backup_file *out) MUST_CHECK;
+[[nodiscard]] int backup_file_read(const char *path, struct backup_file *out);
 /* Notes the logs that were copied. Where a copy is in sync, it becomes the only replica in sync. So
  * it leads after a restore from this file, whatever records the other nodes have. */
-int backup_file_finish(const char *path, const struct backup_file *file) MUST_CHECK;
+[[nodiscard]] int backup_file_finish(const char *path, const struct backup_file *file);
 /* Returns NULL if the node had no such replica. */
 const struct backup_log *backup_file_find(const struct backup_file *file, const char *topic,
                                           int32_t partition);
@@ -58,10 +58,10 @@ int32_t backup_file_own_epoch(const struct backup_file *file, struct uuid topic_
                               int32_t partition);
 /* Returns the id of this node's pause, or 0. */
 int64_t backup_file_pause(const struct backup_file *file, int32_t node_id);
-int backup_file_copy(const char *from, const char *to) MUST_CHECK;
+[[nodiscard]] int backup_file_copy(const char *from, const char *to);
 /* Lets the copies of another node's backup lead as well, where `path` has that node in sync. */
-int backup_file_join(const char *path, const char *other) MUST_CHECK;
+[[nodiscard]] int backup_file_join(const char *path, const char *other);
 /* Fills out->logs with the replicas that `path` has in sync on the node of `other`, and that are
  * not in that node's backup. Call backup_file_deinit() afterwards. */
-int backup_file_lacking(const char *path, const char *other, struct backup_file *out) MUST_CHECK;
+[[nodiscard]] int backup_file_lacking(const char *path, const char *other, struct backup_file *out);
 void backup_file_deinit(struct backup_file *file);

@@ -39,8 +39,8 @@ extern const char database_schema[]; /* the SQL of coord/image/tables.def */
 
 /* Creates the file again. Returns 0 or -EIO, and logs errors. disk_full(arg) is the callback in
  * struct quorum_callbacks; NULL: none. */
-int database_open(const char *path, void (*disk_full)(void *arg), void *arg,
-                  struct database **out) MUST_CHECK;
+[[nodiscard]] int database_open(const char *path, void (*disk_full)(void *arg), void *arg,
+                                struct database **out);
 /* Any thread. Stops waiting for room on a full disk, and stops the process instead. NULL is
  * fine. */
 void database_give_up(struct database *s);
@@ -87,44 +87,45 @@ struct database_pin;
 struct database_pin *database_pin(struct database *s);
 /* Serializes and compresses the database. The memory comes from raft_malloc(), and its size is a
  * multiple of 8. Returns 0, or -EFBIG when it is more than libraft can write. */
-int database_pin_encode(struct database_pin *pin, void **data, size_t *size) MUST_CHECK;
+[[nodiscard]] int database_pin_encode(struct database_pin *pin, void **data, size_t *size);
 void database_pin_free(struct database_pin *pin);
 /* True when the bytes are a complete snapshot. Any thread. */
 bool database_snapshot_intact(struct slice snapshot);
 /* Replaces the content of the database. Returns 0, or -EBADMSG when the bytes are not a
  * snapshot. */
-int database_restore(struct database *s, struct slice snapshot) MUST_CHECK;
+[[nodiscard]] int database_restore(struct database *s, struct slice snapshot);
 
 /* The same from a file of quorum_backup(). Returns 0, or -EIO after logging the reason. */
-int database_import(struct database *s, const char *file) MUST_CHECK;
+[[nodiscard]] int database_import(struct database *s, const char *file);
 /* Changes the state so that this node alone can go on with it (quorum_restore.c). own_log: the
  * state comes from this node's own log, not from an older file. On a full disk it waits for
  * room. */
 void database_take_over(struct database *s, int32_t node_id, bool own_log);
 
 /* Reads for quorum_read_*(). Any thread. They return 0 or -EIO. */
-int database_read_offsets(struct database *s, struct slice group, struct arena *arena,
-                          struct committed_offset **out, int *count) MUST_CHECK;
-int database_read_offset(struct database *s, struct slice group, struct slice topic,
-                         int32_t partition, struct arena *arena,
-                         struct committed_offset *out) MUST_CHECK;
-int database_read_group(struct database *s, struct slice group, struct arena *arena,
-                        struct slice *blob) MUST_CHECK;
-int database_read_pending_offsets(struct database *s, struct slice group, struct arena *arena,
-                                  struct committed_offset **out, int *count) MUST_CHECK;
-int database_read_txn(struct database *s, struct slice id, struct arena *arena,
-                      struct slice *blob) MUST_CHECK;
-int database_list_txns(struct database *s, int state_min, int state_max, struct arena *arena,
-                       struct stored_txn **out, int *count) MUST_CHECK;
-int database_list_groups(struct database *s, struct arena *arena, struct slice **ids,
-                         int *count) MUST_CHECK;
+[[nodiscard]] int database_read_offsets(struct database *s, struct slice group, struct arena *arena,
+                                        struct committed_offset **out, int *count);
+[[nodiscard]] int database_read_offset(struct database *s, struct slice group, struct slice topic,
+                                       int32_t partition, struct arena *arena,
+                                       struct committed_offset *out);
+[[nodiscard]] int database_read_group(struct database *s, struct slice group, struct arena *arena,
+                                      struct slice *blob);
+[[nodiscard]] int database_read_pending_offsets(struct database *s, struct slice group,
+                                                struct arena *arena, struct committed_offset **out,
+                                                int *count);
+[[nodiscard]] int database_read_txn(struct database *s, struct slice id, struct arena *arena,
+                                    struct slice *blob);
+[[nodiscard]] int database_list_txns(struct database *s, int state_min, int state_max,
+                                     struct arena *arena, struct stored_txn **out, int *count);
+[[nodiscard]] int database_list_groups(struct database *s, struct arena *arena, struct slice **ids,
+                                       int *count);
 typedef void database_group_found(void *arg, struct slice id, struct slice blob);
-int database_each_group(struct database *s, database_group_found *found, void *arg) MUST_CHECK;
+[[nodiscard]] int database_each_group(struct database *s, database_group_found *found, void *arg);
 typedef void database_offset_found(void *arg, struct slice group, const struct committed_offset *o);
 /* How many deleted topics and moved replicas are remembered, together. All nodes must agree. */
 #define DATABASE_REMOVALS_MAX 100000
 /* Tells of each deleted topic (partition -1), and of each replica that moved away from the node. */
 typedef void database_removal_found(void *arg, struct uuid topic_id, int32_t partition);
-int database_each_removal(struct database *s, int32_t node_id, database_removal_found *found,
-                          void *arg) MUST_CHECK;
-int database_each_offset(struct database *s, database_offset_found *found, void *arg) MUST_CHECK;
+[[nodiscard]] int database_each_removal(struct database *s, int32_t node_id,
+                                        database_removal_found *found, void *arg);
+[[nodiscard]] int database_each_offset(struct database *s, database_offset_found *found, void *arg);

@@ -140,7 +140,7 @@ void database_load_tiers(struct database *s, struct metadata *m);
 /* Copies all pages of a database that holds a read transaction. The bytes can be opened as a
  * database in memory; the caller frees them. Returns SQLITE_OK, or the reason why a page could not
  * be read. Any thread. */
-int database_copy(sqlite3 *from, unsigned char **bytes, int64_t *size) MUST_CHECK;
+[[nodiscard]] int database_copy(sqlite3 *from, unsigned char **bytes, int64_t *size);
 
 /* database_mirrors.c. `t` is NULL for a topic that was deleted. */
 void database_put_mirrored(struct database *s, struct uuid id, const struct image_topic *t);

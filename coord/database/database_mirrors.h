@@ -11,7 +11,7 @@ struct moment_visitor {
 };
 
 /* Visits all transactions and committed offsets, as they were at one moment. */
-int database_read_moment(struct database *s, const struct moment_visitor *v) MUST_CHECK;
+[[nodiscard]] int database_read_moment(struct database *s, const struct moment_visitor *v);
 /* What PUT_MIRROR_POINT stored last; a null slice: nothing. */
-int database_read_mirror_point(struct database *s, struct slice mirror, struct arena *arena,
-                               struct slice *value) MUST_CHECK;
+[[nodiscard]] int database_read_mirror_point(struct database *s, struct slice mirror,
+                                             struct arena *arena, struct slice *value);

@@ -8,5 +8,5 @@
  * new ones take the places of the others. A partition loses replicas only if there are too few
  * brokers, and min.insync.replicas is then lowered to their number. Moves that were under way end
  * at their targets. `file` is changed in the same way. */
-int point_brokers_replace(const char *path, struct point_file *file, const int32_t *ids,
-                          size_t count) MUST_CHECK;
+[[nodiscard]] int point_brokers_replace(const char *path, struct point_file *file,
+                                        const int32_t *ids, size_t count);

@@ -55,13 +55,13 @@ struct point_file {
 };
 
 /* Call point_file_deinit() afterwards, also after an error. */
-int point_file_read(const char *path, bool with_heads, struct point_file *out) MUST_CHECK;
+[[nodiscard]] int point_file_read(const char *path, bool with_heads, struct point_file *out);
 void point_file_deinit(struct point_file *file);
 
 /* Whether it has keys of users, tokens, or such a setting of brokers; also if it cannot be read. */
 bool point_file_has_secrets(const char *path, bool (*is_secret)(struct slice name));
 /* Adds the table `point_logs`. */
-int point_file_save(const char *path, struct point_file *file) MUST_CHECK;
+[[nodiscard]] int point_file_save(const char *path, struct point_file *file);
 
 /* What belongs to one topic. */
 enum point_row_kind { POINT_SETTING, POINT_COMMIT, POINT_QUEUE };
@@ -75,8 +75,8 @@ struct point_rows {
     VEC(struct point_row) list; /* by kind, name and partition */
     char reason[POINT_REASON_SIZE];
 };
-int point_file_topic(const char *path, const char *topic, struct arena *arena,
-                     struct point_rows *out) MUST_CHECK;
+[[nodiscard]] int point_file_topic(const char *path, const char *topic, struct arena *arena,
+                                   struct point_rows *out);
 
 struct point_listener {
     char host[256];
@@ -90,11 +90,12 @@ struct point_listeners {
 };
 
 /* Appends the advertised listeners of some brokers. Those that were alive are preferred. */
-int point_file_listeners(const char *path, int brokers_max, struct point_listeners *out) MUST_CHECK;
+[[nodiscard]] int point_file_listeners(const char *path, int brokers_max,
+                                       struct point_listeners *out);
 
 /* Makes the snapshot fit the restored logs, and stores the generation and the origin in `file`.
  * The node of a log leads. If it was no replica, a move back to the replicas begins. No group's
  * offset stays beyond the end of a log. All transactional producers are fenced. */
-int point_file_settle(const char *path, struct point_file *file, int32_t node_id) MUST_CHECK;
+[[nodiscard]] int point_file_settle(const char *path, struct point_file *file, int32_t node_id);
 /* The restored cluster will not write to its store. */
-int point_file_set_read_only(const char *path, char reason[POINT_REASON_SIZE]) MUST_CHECK;
+[[nodiscard]] int point_file_set_read_only(const char *path, char reason[POINT_REASON_SIZE]);

@@ -16,7 +16,7 @@
 /* Appends {"columns":[…],"rows":[[…]],"cut":…,"ms":…} to `out`. After an error `why` has the
  * reason. It takes up to QUERY_MS_MAX. Any thread. */
 enum error_code query_run(const char *path, const char *sql, struct buffer *out,
-                          struct buffer *why) MUST_CHECK;
+                          struct buffer *why);
 
 /* The main function of QUERY_PROGRAM. `is_secret` says which of the brokers' settings read as
  * NULL. */
@@ -25,4 +25,4 @@ enum error_code query_run(const char *path, const char *sql, struct buffer *out,
 /* For query_process.c: does the work of query_run() in this process, without a limit of time. */
 enum error_code query_answer(const char *path, const char *sql,
                              bool (*is_secret)(struct slice name), struct buffer *out,
-                             struct buffer *why) MUST_CHECK;
+                             struct buffer *why);

@@ -208,8 +208,7 @@ int level_of(const struct image *img);
 
 /* Checks whether the cluster may change to this level (a number as text; null means LEVEL_FIRST).
  * ERR_INVALID_UPDATE_VERSION with a sentence in reason. */
-enum error_code level_check_change(const struct image *img, struct slice wanted,
-                                   char reason[200]) MUST_CHECK;
+enum error_code level_check_change(const struct image *img, struct slice wanted, char reason[200]);
 
 /* Logs the reason and ends the process when this metadata needs newer software. If the process went
  * on, it would decide differently from the other nodes. */

@@ -19,7 +19,7 @@ const struct topic_config *resource_config_find(int8_t kind, struct slice name);
  * unknown or a number is outside of its limits. A kind without a table accepts any setting.
  * broker/core/config/client_match.h checks "match". */
 enum error_code resource_config_check(int8_t kind, struct slice name, struct slice value,
-                                      char reason[200]) MUST_CHECK;
+                                      char reason[200]);
 
 /* All layers that give a value, as in topic_config_layers(). The resource's own value comes
  * first. */

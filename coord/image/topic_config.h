@@ -73,14 +73,12 @@ bool topic_config_allows(const struct topic_config *config, struct slice value);
 bool topic_config_is_true(struct slice value);
 /* ERR_INVALID_CONFIG with a sentence in reason. A null value is refused. */
 enum error_code topic_config_check(const struct topic_config *config, struct slice value,
-                                   char reason[200]) MUST_CHECK;
+                                   char reason[200]);
 /* The same, by the setting's name. */
-enum error_code topic_config_check_named(struct slice name, struct slice value,
-                                         char reason[200]) MUST_CHECK;
+enum error_code topic_config_check_named(struct slice name, struct slice value, char reason[200]);
 /* Checks a cluster-wide broker setting. Only settings that topics inherit are checked; any other is
  * accepted. */
-enum error_code server_config_check_named(struct slice name, struct slice value,
-                                          char reason[200]) MUST_CHECK;
+enum error_code server_config_check_named(struct slice name, struct slice value, char reason[200]);
 
 /* The node whose own settings count, too. */
 struct config_node {

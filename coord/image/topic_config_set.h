@@ -11,7 +11,7 @@ bool topic_config_in_set(struct slice name);
 /* Checks a topic's own settings, whose values are allowed one by one. ERR_INVALID_CONFIG with a
  * sentence in `reason`. The submitter of a change checks this, not the nodes that apply it. */
 enum error_code topic_config_check_set(const struct image_config *configs, int count,
-                                       char reason[200]) MUST_CHECK;
+                                       char reason[200]);
 
 /* Returns a copy of settings as a topic has them: sorted, and each name once. *count is updated. */
 struct image_config *topic_config_set_new(const struct image_config *configs, int *count);

@@ -39,4 +39,4 @@ enum topic_kind topic_kind_of_name(struct slice name);
 /* Returns ERR_NONE, or the error for the client. If the refusal has a sentence, *message gets it.
  * `message` may be NULL. */
 enum error_code topic_allows(enum topic_kind kind, enum topic_operation operation,
-                             struct slice *message) MUST_CHECK;
+                             struct slice *message);

@@ -696,7 +696,7 @@ COMMANDS(COMMAND_ENCODE)
 
 /* Returns 0, -EBADMSG, or -ENOMEM at the arena's limit. It checks the format only, not the
  * meaning. */
-int command_decode(struct slice bytes, struct arena *arena, struct command *out) MUST_CHECK;
+[[nodiscard]] int command_decode(struct slice bytes, struct arena *arena, struct command *out);
 
 const char *command_name(enum command_kind kind);
 /* The level that an encoded command needs; INT_MAX for an unknown command. */
@@ -717,17 +717,17 @@ struct command_batch {
 #define COMMAND_TOO_EARLY ERR_OUT_OF_ORDER_SEQUENCE_NUMBER
 
 void command_batch_encode(struct buffer *out, const struct command_batch *batch);
-int command_batch_decode(struct slice bytes, struct arena *arena,
-                         struct command_batch *out) MUST_CHECK;
+[[nodiscard]] int command_batch_decode(struct slice bytes, struct arena *arena,
+                                       struct command_batch *out);
 
 /* Checks that a batch from the network and every command in it are well formed. It must be called
  * before the batch is proposed. ERR_INVALID_REQUEST. */
-enum error_code command_batch_check(struct slice batch) MUST_CHECK;
+enum error_code command_batch_check(struct slice batch);
 
 void command_entry_encode(struct buffer *out, const struct slice *batches, int32_t count);
 /* *batches: encoded batches, in the arena. */
-int command_entry_decode(struct slice entry, struct arena *arena, struct slice **batches,
-                         int32_t *count) MUST_CHECK;
+[[nodiscard]] int command_entry_decode(struct slice entry, struct arena *arena,
+                                       struct slice **batches, int32_t *count);
 
 struct command_result {
     enum error_code error_code;
@@ -741,7 +741,7 @@ struct command_results {
 void command_results_encode(struct buffer *out, const struct command_result *results,
                             int32_t count);
 /* Appends to out. The values point into the bytes. Returns 0 or -EBADMSG. */
-int command_results_decode(struct slice bytes, struct command_results *out) MUST_CHECK;
+[[nodiscard]] int command_results_decode(struct slice bytes, struct command_results *out);
 /* `bytes` has the encoded results of several batches. Returns what follows the first `batches`. */
 struct slice command_results_skip(struct slice bytes, int64_t batches);
 

@@ -53,4 +53,4 @@ void placement_missed_add(struct placement_missed *missed, const struct image *i
  *   ERR_INVALID_REPLICATION_FACTOR  too few brokers that may get replicas, or none is active */
 enum error_code placement_choose(const struct image *img, const struct placement_counts *counts,
                                  int32_t partitions_count, int replication_factor,
-                                 struct arena *arena, int32_t **replicas) MUST_CHECK;
+                                 struct arena *arena, int32_t **replicas);

@@ -66,7 +66,7 @@ void txn_free(struct txn *t); /* NULL is fine */
 /* Writes the format in which the database stores it. */
 void txn_encode(const struct txn *t, struct buffer *out);
 /* The caller owns *out. Returns 0 or -EBADMSG. */
-int txn_decode(struct slice id, struct slice bytes, struct txn **out) MUST_CHECK;
+[[nodiscard]] int txn_decode(struct slice id, struct slice bytes, struct txn **out);
 
 /* Kafka's names: "Empty", "Ongoing", ... */
 const char *txn_state_name(enum txn_state state);
@@ -122,7 +122,7 @@ struct txn_producer {
 
 /* Checks that this producer may write in the transaction. Errors: ERR_INVALID_PRODUCER_ID_MAPPING,
  * ERR_PRODUCER_FENCED, ERR_CONCURRENT_TRANSACTIONS. */
-enum error_code txn_check(const struct txn *t, struct txn_producer producer) MUST_CHECK;
+enum error_code txn_check(const struct txn *t, struct txn_producer producer);
 bool txn_has_partition(const struct txn *t, struct txn_partition partition);
 bool txn_has_group(const struct txn *t, struct slice group);
 /* Begins a transaction if none is open. Call txn_check() first. */

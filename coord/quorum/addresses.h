@@ -49,5 +49,6 @@ struct listening {
  * take: Java prefers IPv4, and glibc IPv6. An empty host means every address of this machine. With
  * port 0 the system chooses. Returns 0, or -errno if the first address cannot be used. A further
  * one that cannot be used is logged. */
-int addresses_listen(const char *host, int32_t port, int backlog, struct listening *out) MUST_CHECK;
+[[nodiscard]] int addresses_listen(const char *host, int32_t port, int backlog,
+                                   struct listening *out);
 void addresses_listen_close(struct listening *l);

@@ -23,7 +23,7 @@ void hosts_free(struct hosts *h);
 void hosts_report_to(struct hosts *h, struct troubles *troubles);
 
 /* Returns false if the host is a name. */
-bool hosts_numeric(const char *host, int32_t port, struct addresses *out) MUST_CHECK;
+[[nodiscard]] bool hosts_numeric(const char *host, int32_t port, struct addresses *out);
 /* Gives the known addresses in the order in which to try them. Returns false if there is none. */
 bool hosts_find(struct hosts *h, const char *host, int32_t port, struct addresses *out);
 /* The next connection to the port of this address begins with it. */

@@ -14,4 +14,4 @@ struct quorum_pending {
  * not move until then. */
 void quorum_begin(struct quorum *q, struct buffer *command, int64_t timeout_ms,
                   struct quorum_pending *p);
-enum error_code quorum_wait(struct quorum_pending *p) MUST_CHECK;
+enum error_code quorum_wait(struct quorum_pending *p);

@@ -117,7 +117,7 @@ struct quorum_options {
 
 /* Starts the thread. Returns 0 or -errno and logs the reason: the folder is in use or belongs to
  * another node or cluster, or the port is taken. */
-int quorum_start(const struct quorum_options *options, struct quorum **quorum) MUST_CHECK;
+[[nodiscard]] int quorum_start(const struct quorum_options *options, struct quorum **quorum);
 /* Hands over the Raft leadership if this node has it, and stops. All submitted commands are
  * answered. The images and the database can still be read. Later commands get ERR_REQUEST_TIMED_OUT
  * at once. */
@@ -187,49 +187,53 @@ void quorum_leader_gone(struct quorum *q, const char *address);
  * change, or the callback reports it. */
 void quorum_watch_groups(struct quorum *q, bool on);
 /* The offset of one partition of a group; -1 when nothing was committed. */
-int quorum_read_offset(struct quorum *q, struct slice group, struct slice topic, int32_t partition,
-                       struct arena *arena, struct committed_offset *out) MUST_CHECK;
+[[nodiscard]] int quorum_read_offset(struct quorum *q, struct slice group, struct slice topic,
+                                     int32_t partition, struct arena *arena,
+                                     struct committed_offset *out);
 /* All offsets of a group. */
-int quorum_read_offsets(struct quorum *q, struct slice group, struct arena *arena,
-                        struct committed_offset **out, int *count) MUST_CHECK;
+[[nodiscard]] int quorum_read_offsets(struct quorum *q, struct slice group, struct arena *arena,
+                                      struct committed_offset **out, int *count);
 /* quorum_read_group() gives the state of a group, or a null slice. quorum_list_groups() gives the
  * ids of all groups. */
-int quorum_read_group(struct quorum *q, struct slice group, struct arena *arena,
-                      struct slice *blob) MUST_CHECK;
-int quorum_list_groups(struct quorum *q, struct arena *arena, struct slice **ids,
-                       int *count) MUST_CHECK;
+[[nodiscard]] int quorum_read_group(struct quorum *q, struct slice group, struct arena *arena,
+                                    struct slice *blob);
+[[nodiscard]] int quorum_list_groups(struct quorum *q, struct arena *arena, struct slice **ids,
+                                     int *count);
 /* Calls found() for each offset of each group. Only topic, partition and offset are set, and they
  * are valid during that call. */
-int quorum_each_offset(struct quorum *q,
-                       void (*found)(void *, struct slice group, const struct committed_offset *),
-                       void *arg) MUST_CHECK;
+[[nodiscard]] int quorum_each_offset(struct quorum *q,
+                                     void (*found)(void *, struct slice group,
+                                                   const struct committed_offset *),
+                                     void *arg);
 /* Calls found() for each group, in no order. id and blob are valid during that call. blob is null
  * when the group has only offsets. */
-int quorum_each_group(struct quorum *q,
-                      void (*found)(void *arg, struct slice id, struct slice blob),
-                      void *arg) MUST_CHECK;
+[[nodiscard]] int quorum_each_group(struct quorum *q,
+                                    void (*found)(void *arg, struct slice id, struct slice blob),
+                                    void *arg);
 /* Offsets of a group that open transactions have not committed yet (UNSTABLE_OFFSET_COMMIT). */
-int quorum_read_pending_offsets(struct quorum *q, struct slice group, struct arena *arena,
-                                struct committed_offset **out, int *count) MUST_CHECK;
+[[nodiscard]] int quorum_read_pending_offsets(struct quorum *q, struct slice group,
+                                              struct arena *arena, struct committed_offset **out,
+                                              int *count);
 
 /* --- Reading transactions, in the same way (txn_decode()) --- */
 /* A null slice when there is none. */
-int quorum_read_txn(struct quorum *q, struct slice id, struct arena *arena,
-                    struct slice *blob) MUST_CHECK;
+[[nodiscard]] int quorum_read_txn(struct quorum *q, struct slice id, struct arena *arena,
+                                  struct slice *blob);
 /* Tells of deleted topics (partition -1), and of replicas that moved away from the node. */
-int quorum_each_removal(struct quorum *q, int32_t node_id,
-                        void (*found)(void *arg, struct uuid topic_id, int32_t partition),
-                        void *arg) MUST_CHECK;
+[[nodiscard]] int quorum_each_removal(struct quorum *q, int32_t node_id,
+                                      void (*found)(void *arg, struct uuid topic_id,
+                                                    int32_t partition),
+                                      void *arg);
 /* All transactions whose state (enum txn_state) is in this range, sorted by id. */
-int quorum_list_txns(struct quorum *q, int state_min, int state_max, struct arena *arena,
-                     struct stored_txn **out, int *count) MUST_CHECK;
+[[nodiscard]] int quorum_list_txns(struct quorum *q, int state_min, int state_max,
+                                   struct arena *arena, struct stored_txn **out, int *count);
 
 /* --- Disaster recovery, on a node that is stopped --- */
 
 /* Makes this node the only voter of its cluster. The metadata comes from its own log, or from a
  * file. The logs of all other nodes are invalid afterwards. Returns 0 or -errno, and logs
  * errors. */
-int quorum_restore(const struct quorum_options *options, const char *file) MUST_CHECK;
+[[nodiscard]] int quorum_restore(const struct quorum_options *options, const char *file);
 /* Writes the metadata of the node with this quorum folder to a file, an SQLite database. The node
  * may run. Returns 0, or -errno after a line on standard error. */
-int quorum_backup(const char *quorum_dir, const char *file) MUST_CHECK;
+[[nodiscard]] int quorum_backup(const char *quorum_dir, const char *file);

@@ -9,7 +9,7 @@
 struct quorum;
 
 /* Before the log is read. Returns -errno, after logging it, if this user may not use a file. */
-int folder_check_rights(const struct quorum *q) MUST_CHECK;
+[[nodiscard]] int folder_check_rights(const struct quorum *q);
 /* Returns false if the disk has no room for one more file of the log. */
 bool folder_has_room(const char *dir);
 /* Notes the result of a write to the folder, 0 or -errno, among the node's troubles. */

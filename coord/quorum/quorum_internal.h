@@ -331,29 +331,29 @@ static inline raft_id raft_id_fresh(int32_t node_id)
 
 /* quorum_marker.c. Any thread may call these before the QUORUM thread starts; then only QUORUM.
  * They return 0 or -errno, and log errors. */
-int marker_read(const char *dir, struct quorum_marker *out) MUST_CHECK;
+[[nodiscard]] int marker_read(const char *dir, struct quorum_marker *out);
 void marker_write(const char *dir, const struct quorum_marker *marker);
 /* Locks the folder. Returns a descriptor, or -errno after logging it. */
-int marker_lock(const char *dir) MUST_CHECK;
+[[nodiscard]] int marker_lock(const char *dir);
 bool marker_folder_empty(const char *dir);
 /* Reads the beginning of a file as a string, which is empty if the file cannot be opened. Returns 0
  * or -errno, and logs nothing. */
 int file_read_text(const char *path, char *text, size_t size);
 /* These write to disk. They return 0 or -errno. */
-int file_sync(FILE *file) MUST_CHECK;
-int folder_sync(const char *dir) MUST_CHECK;
+[[nodiscard]] int file_sync(FILE *file);
+[[nodiscard]] int folder_sync(const char *dir);
 /* Writes the temporary file to disk and renames it to `path`. Returns 0 or -errno. */
-int file_replace(const char *temporary, const char *path) MUST_CHECK;
+[[nodiscard]] int file_replace(const char *temporary, const char *path);
 /* Empties `dir`. Its old content moves to `aside`, and replaces what was there. If `aside` is NULL,
  * the old content is deleted. Returns 0 or -errno. */
-int folder_replace(const char *dir, const char *aside) MUST_CHECK;
+[[nodiscard]] int folder_replace(const char *dir, const char *aside);
 
 /* quorum.c. quorum_start() and quorum_stop() in parts, for a simulation that runs the loop itself.
  * quorum_open() does everything before the thread starts; free *quorum even after an error.
  * quorum_loop_begin() is what comes before uv_run(), and quorum_loop_end() what comes after it.
  * quorum_ask_stop() asks the loop to end. */
-int quorum_open(const struct quorum_options *options, struct quorum **quorum) MUST_CHECK;
-int quorum_loop_begin(struct quorum *q) MUST_CHECK;
+[[nodiscard]] int quorum_open(const struct quorum_options *options, struct quorum **quorum);
+[[nodiscard]] int quorum_loop_begin(struct quorum *q);
 void quorum_loop_end(struct quorum *q);
 void quorum_ask_stop(struct quorum *q, bool abrupt);
 void quorum_turn(struct quorum *q);
@@ -362,16 +362,16 @@ void quorum_set_cluster_id(struct quorum *q, struct slice cluster_id);
 void quorum_stop_abruptly(struct quorum *q);
 
 /* quorum_raft.c */
-int raft_side_open(struct quorum *q) MUST_CHECK;
-int raft_side_bootstrap(struct quorum *q) MUST_CHECK;
-int raft_side_start(struct quorum *q) MUST_CHECK;
+[[nodiscard]] int raft_side_open(struct quorum *q);
+[[nodiscard]] int raft_side_bootstrap(struct quorum *q);
+[[nodiscard]] int raft_side_start(struct quorum *q);
 void raft_side_turn(struct quorum *q);
 void raft_side_tell(struct quorum *q); /* tells followers what is committed */
 /* Entries that are appended while this is on do not wait for the next heartbeat. */
 void raft_side_send_at_once(struct quorum *q, bool on);
 /* Calls raft_apply() for one buffer, and sends it to the followers at once. */
-int raft_side_apply(struct quorum *q, struct raft_apply *req, const struct raft_buffer *buf,
-                    raft_apply_cb cb) MUST_CHECK;
+[[nodiscard]] int raft_side_apply(struct quorum *q, struct raft_apply *req,
+                                  const struct raft_buffer *buf, raft_apply_cb cb);
 int64_t raft_side_heard_ms(const struct quorum *q, raft_id id); /* -1: never */
 /* On the leader: whether the member no longer has entries that it acknowledged in this term. */
 bool raft_side_has_lost(const struct quorum *q, raft_id id);
@@ -448,7 +448,7 @@ void propose_leadership_lost(struct quorum *q);
 void propose_fail_all(struct quorum *q); /* after libraft has ended */
 
 /* quorum_join.c */
-int join_start(struct quorum *q) MUST_CHECK;
+[[nodiscard]] int join_start(struct quorum *q);
 void join_turn(struct quorum *q); /* on every turn while Raft runs */
 bool join_admit(void *arg, const struct transport_hello *hello);
 void join_introduce(void *arg, struct transport_hello *out);
@@ -458,7 +458,7 @@ void join_asked(void *arg, const struct transport_hello *hello, struct transport
 void fsm_reload(struct quorum *q);
 
 /* quorum_restore.c: begins a restore, and continues it on every turn. */
-int restore_begin(struct quorum *q) MUST_CHECK;
+[[nodiscard]] int restore_begin(struct quorum *q);
 void restore_turn(struct quorum *q);
 
 /* quorum_check.c. Says what is wrong with the log on this disk, and logs it. NULL: nothing is

@@ -56,12 +56,13 @@ struct quorum_log {
 };
 
 /* Wraps the functions that libraft calls for its log. Returns 0 or -errno, and logs an error. */
-int log_init(struct quorum *q) MUST_CHECK;
+[[nodiscard]] int log_init(struct quorum *q);
 /* Stores a snapshot, and then puts the log's files in order (quorum_segments.h). With `trailing` 0
  * it is the leader's, and replaces all entries. `first` is an entry whose file stays, or 0. */
-int log_snapshot_put(struct quorum *q, unsigned trailing, raft_index first,
-                     struct raft_io_snapshot_put *req, const struct raft_snapshot *snapshot,
-                     raft_io_snapshot_put_cb cb) MUST_CHECK;
+[[nodiscard]] int log_snapshot_put(struct quorum *q, unsigned trailing, raft_index first,
+                                   struct raft_io_snapshot_put *req,
+                                   const struct raft_snapshot *snapshot,
+                                   raft_io_snapshot_put_cb cb);
 /* Called on every turn. Stops the process when a write has failed, and notes one that hangs. */
 void log_turn(const struct quorum *q);
 void log_deinit(struct quorum *q);
@@ -77,10 +78,10 @@ void fsm_snapshot_stored(const struct raft_snapshot *snapshot);
 
 /* quorum_check.c. Opens the file with the notes, creates it if needed, and empties it. Returns NULL
  * after logging an error. */
-FILE *check_cuts_open(const char *dir) MUST_CHECK;
+[[nodiscard]] FILE *check_cuts_open(const char *dir);
 /* Overwrites the notes in place, which needs no disk space. sync: wait until they are on disk.
  * Returns 0 or -errno. */
-int check_cuts_write(const struct quorum_log *log, bool sync) MUST_CHECK;
+[[nodiscard]] int check_cuts_write(const struct quorum_log *log, bool sync);
 /* Notes log->promises in the same way. The first call opens the file. If the disk refuses, the note
  * is removed. */
 void check_promises_write(struct quorum *q, bool sync);

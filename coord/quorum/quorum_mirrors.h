@@ -4,6 +4,6 @@
 #include "coord/database/database_mirrors.h"
 #include "coord/quorum/quorum.h"
 
-int quorum_read_moment(struct quorum *q, const struct moment_visitor *v) MUST_CHECK;
-int quorum_read_mirror_point(struct quorum *q, struct slice mirror, struct arena *arena,
-                             struct slice *value) MUST_CHECK;
+[[nodiscard]] int quorum_read_moment(struct quorum *q, const struct moment_visitor *v);
+[[nodiscard]] int quorum_read_mirror_point(struct quorum *q, struct slice mirror,
+                                           struct arena *arena, struct slice *value);

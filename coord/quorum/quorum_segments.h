@@ -25,13 +25,13 @@
 uint64_t segments_mend(const char *dir, uint64_t first, uint64_t last);
 /* Removes a batch in which an open file ends. libraft would free memory twice when it loads the
  * file. Call it only while libraft does not write. 0 or -errno. */
-int segments_trim_open(const char *dir) MUST_CHECK;
+[[nodiscard]] int segments_trim_open(const char *dir);
 /* True if an open file has entries. */
 bool segments_has_open(const char *dir);
 /* Checks that no file has entries left from before the cut at `index`. Call it right after the
  * first append that follows the cut. Returns 0, -EEXIST if some are left, or another -errno. */
-int segments_check_cut(const char *dir, uint64_t index) MUST_CHECK;
+[[nodiscard]] int segments_check_cut(const char *dir, uint64_t index);
 /* Removes the closed files that end below `index`, the newest first. 0 or -errno. */
-int segments_remove_below(const char *dir, uint64_t index) MUST_CHECK;
+[[nodiscard]] int segments_remove_below(const char *dir, uint64_t index);
 /* Removes the open files that have entries. 0 or -errno. */
-int segments_remove_open(const char *dir) MUST_CHECK;
+[[nodiscard]] int segments_remove_open(const char *dir);

@@ -14,4 +14,4 @@
 /* Runs SELECTs on the database of the node with this quorum folder. Prints a header and the rows of
  * each, separated by tabs, or one object of JSON for each row. Ids are printed as Kafka prints
  * them. Returns 0, or -errno after a line on standard error. Any thread. */
-int sql_run(const char *quorum_dir, const char *query, bool json, FILE *out) MUST_CHECK;
+[[nodiscard]] int sql_run(const char *quorum_dir, const char *query, bool json, FILE *out);

@@ -59,7 +59,7 @@ void transport_sweep_start(struct transport *t);
 void transport_closed_maybe(struct transport *t);
 /* Hands the connection over for encryption. Returns the local socket with its plain bytes, or
  * -errno after closing it. */
-int transport_encrypt(struct transport *t, int fd, bool accepted) MUST_CHECK;
+[[nodiscard]] int transport_encrypt(struct transport *t, int fd, bool accepted);
 /* Makes a stream that libraft may free. Returns NULL if there is no memory; `fd` stays open. */
 uv_stream_t *transport_stream(struct transport *t, int fd, bool local);
 
@@ -84,6 +84,6 @@ void greetings_hurry(struct transport *t, raft_id id);
 
 /* transport_hello.c */
 void hello_encode(struct buffer *out, const struct transport_hello *hello);
-int hello_decode(struct slice body, struct transport_hello *out) MUST_CHECK;
+[[nodiscard]] int hello_decode(struct slice body, struct transport_hello *out);
 void answer_encode(struct buffer *out, const struct transport_answer *answer);
-int answer_decode(struct slice body, struct transport_answer *out) MUST_CHECK;
+[[nodiscard]] int answer_decode(struct slice body, struct transport_answer *out);

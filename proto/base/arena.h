@@ -28,10 +28,10 @@ void arena_deinit(struct arena *a);
 
 /* Returns zeroed memory, aligned for any type and valid until arena_deinit(). NULL if the limit is
  * reached. */
-void *arena_alloc(struct arena *a, size_t size) MUST_CHECK;
+[[nodiscard]] void *arena_alloc(struct arena *a, size_t size);
 
 /* Returns a zeroed array of `count` items. NULL if the size overflows or the limit is reached. */
-void *arena_alloc_array(struct arena *a, size_t count, size_t item_size) MUST_CHECK;
+[[nodiscard]] void *arena_alloc_array(struct arena *a, size_t count, size_t item_size);
 
 /* These functions copy into the arena for answers that the node builds. The limit does not apply to
  * them, and they never return NULL. */

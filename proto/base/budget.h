@@ -35,14 +35,14 @@ int64_t budget_refusals(struct budget *b);
 
 /* Sets the amount, and moves all of it to this payer. Returns false, and changes nothing, if the
  * payer would hold more than before and more than the rule allows. */
-bool charge_set(struct charge *c, struct payer payer, size_t amount) MUST_CHECK;
+[[nodiscard]] bool charge_set(struct charge *c, struct payer payer, size_t amount);
 /* Does the same for what only saves work, such as a cache. The rule then counts half of the budget,
  * so that room stays for what is needed. */
-bool charge_set_optional(struct charge *c, struct payer payer, size_t amount) MUST_CHECK;
+[[nodiscard]] bool charge_set_optional(struct charge *c, struct payer payer, size_t amount);
 /* Does the same for memory that is taken already, so it is never refused. */
 void charge_force(struct charge *c, struct payer payer, size_t amount);
 /* Adds to the amount. Only this function may be called by several threads for one charge. */
-bool charge_add(struct charge *c, struct payer payer, size_t more) MUST_CHECK;
+[[nodiscard]] bool charge_add(struct charge *c, struct payer payer, size_t more);
 /* Corrects the amount of the present payer, if there is one. It is never refused. */
 void charge_correct(struct charge *c, size_t amount);
 void charge_end(struct charge *c);

@@ -5,7 +5,6 @@
 
 #include <stddef.h>
 
-#define MUST_CHECK       __attribute__((warn_unused_result))
 #define PRINTF(fmt, arg) __attribute__((format(printf, fmt, arg)))
 #define ARRAY_COUNT(a)   (sizeof(a) / sizeof((a)[0]))
 

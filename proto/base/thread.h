@@ -47,8 +47,8 @@ int thread_brief_locks(void);
 void thread_assert(struct thread_role *role) TS_(assert_capability(*role));
 
 /* Starts a thread with a role. ps and gdb show its name. 0 or -errno. */
-int thread_start(pthread_t *thread, struct thread_role *role, const char *name, void (*run)(void *),
-                 void *arg) MUST_CHECK;
+[[nodiscard]] int thread_start(pthread_t *thread, struct thread_role *role, const char *name,
+                               void (*run)(void *), void *arg);
 
 void mutex_init(struct mutex *m);
 /* For a lock that network threads take, near code that uses a disk: see waiting.h. */
@@ -96,7 +96,7 @@ struct inbox {
     bool woken;           /* guarded by lock; the reader was woken for the waiting messages */
 };
 
-int inbox_init(struct inbox *in) MUST_CHECK;
+[[nodiscard]] int inbox_init(struct inbox *in);
 void inbox_deinit(struct inbox *in);
 int inbox_fd(const struct inbox *in);
 /* Posts a message, on any thread. After inbox_close() the message is dropped, and false is

@@ -14,5 +14,5 @@ void exchange_encode(const struct exchange *e, struct slice client_id, const voi
                      struct buffer *out);
 /* `frame` is without its length. `out` is the API's response struct; it points into the frame and
  * the arena. Returns 0 or -errno. -EBADMSG: it is malformed, or the answer to another request. */
-int exchange_decode(const struct exchange *e, struct slice frame, struct arena *arena,
-                    void *out) MUST_CHECK;
+[[nodiscard]] int exchange_decode(const struct exchange *e, struct slice frame, struct arena *arena,
+                                  void *out);

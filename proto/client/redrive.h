@@ -59,5 +59,5 @@ int16_t redrive_turn_error(const struct redrive_shares_response *out);
 struct slice redrive_error_text(int16_t err);
 
 /* Sorts the letters, and adds to the counts. Returns the first error. */
-int16_t redrive_letters(struct redriver *r, struct redrive_letter *letters,
-                        size_t count) MUST_CHECK;
+[[nodiscard]] int16_t redrive_letters(struct redriver *r, struct redrive_letter *letters,
+                                      size_t count);

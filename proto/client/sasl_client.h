@@ -36,5 +36,5 @@ void sasl_client_init(struct sasl_client *s, const char *mechanism, const char *
 void sasl_client_deinit(struct sasl_client *s);
 /* Returns 1 if there is a next request, 0 if the client is logged in, or -errno with the reason in
  * `why`. -EACCES: the broker refused. With SCRAM, one of the calls takes milliseconds. */
-int sasl_client_take(struct sasl_client *s, const union sasl_answer *answer,
-                     struct buffer *why) MUST_CHECK;
+[[nodiscard]] int sasl_client_take(struct sasl_client *s, const union sasl_answer *answer,
+                                   struct buffer *why);

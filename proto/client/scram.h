@@ -24,7 +24,7 @@ void scram_begin(struct scram *s, const char *mechanism, const char *user, const
                  struct buffer *out);
 /* 0, or -EBADMSG if the server's message is wrong, or asks for more than 1,000,000 iterations.
  * -EACCES: OpenSSL refuses the password or the salt. */
-int scram_answer(struct scram *s, const char *password, struct slice server_first,
-                 struct buffer *out) MUST_CHECK;
+[[nodiscard]] int scram_answer(struct scram *s, const char *password, struct slice server_first,
+                               struct buffer *out);
 /* 0 or -EBADMSG. */
-int scram_check(const struct scram *s, struct slice server_final) MUST_CHECK;
+[[nodiscard]] int scram_check(const struct scram *s, struct slice server_final);

@@ -15,11 +15,11 @@ struct address {
 
 /* With a default port, all colons of an IPv6 address without brackets belong to the host. With
  * ADDRESS_NEEDS_PORT, the last one stands before the port. */
-bool address_parse(struct slice text, int32_t default_port, struct address *out) MUST_CHECK;
+[[nodiscard]] bool address_parse(struct slice text, int32_t default_port, struct address *out);
 /* The same for an address to connect to. Its port is not 0, and an empty host is localhost. */
-bool address_of_broker(struct slice text, int32_t default_port, struct address *out) MUST_CHECK;
+[[nodiscard]] bool address_of_broker(struct slice text, int32_t default_port, struct address *out);
 /* For the address of a node, which always has its port. */
-bool address_split(const char *text, struct address *out) MUST_CHECK;
+[[nodiscard]] bool address_split(const char *text, struct address *out);
 /* Writes HOST:PORT, an IPv6 host in brackets. */
 void address_join(const char *host, int32_t port, char *out, size_t size);
 /* Like names_next(), for a client's brokers. As in librdkafka, a blank may stand for a comma. */

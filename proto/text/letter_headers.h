@@ -24,6 +24,6 @@ struct letter_source {
 };
 
 /* `headers` is as in struct record. Returns false if they are not those of a dead letter. */
-bool letter_source_read(struct slice headers, struct letter_source *out) MUST_CHECK;
+[[nodiscard]] bool letter_source_read(struct slice headers, struct letter_source *out);
 /* `topic_id` is that of the topic which has the source's name now. It may be a later one. */
 bool letter_source_is_in(const struct letter_source *source, struct uuid topic_id);

@@ -26,8 +26,8 @@ struct properties {
 };
 
 /* Each adds to the list. Returns NULL, or what is wrong, as in text_file.h. */
-const char *properties_read(struct properties *p, const char *path) MUST_CHECK;
-const char *properties_parse(struct properties *p, struct slice text) MUST_CHECK;
+[[nodiscard]] const char *properties_read(struct properties *p, const char *path);
+[[nodiscard]] const char *properties_parse(struct properties *p, struct slice text);
 void properties_deinit(struct properties *p);
 /* Reads a variable that Kafka's images would write into such a file. Other line ends stay in the
  * value, and so do all backslashes if one of them begins no escape. The caller frees the result. */

@@ -17,8 +17,8 @@ enum regex_kind {
 struct regex;
 
 /* Returns 0 and an owned *out, or -EINVAL with the problem in `reason`, which may be NULL. */
-int regex_new(enum regex_kind kind, struct slice pattern, struct regex **out,
-              char *reason) MUST_CHECK;
+[[nodiscard]] int regex_new(enum regex_kind kind, struct slice pattern, struct regex **out,
+                            char *reason);
 void regex_free(struct regex *re); /* NULL is fine */
 /* Whether the whole text matches, or for REGEX_TEXT a part of it. */
 bool regex_matches(const struct regex *re, struct slice text);

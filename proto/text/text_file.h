@@ -12,10 +12,10 @@
 #include "proto/base/json.h"
 
 /* Gives UTF-8 with a NUL behind it. Line ends stay, because they may be a part of a password. */
-const char *text_file_read(const char *path, struct buffer *out) MUST_CHECK;
+[[nodiscard]] const char *text_file_read(const char *path, struct buffer *out);
 /* Its two steps, for a file that may be binary, and for text from elsewhere. */
-const char *text_file_bytes(const char *path, struct buffer *out) MUST_CHECK;
-const char *text_decode(struct slice bytes, struct buffer *out) MUST_CHECK;
+[[nodiscard]] const char *text_file_bytes(const char *path, struct buffer *out);
+[[nodiscard]] const char *text_decode(struct slice bytes, struct buffer *out);
 /* Frees a text that may hold a secret. */
 void text_wipe(struct buffer *text);
 
@@ -24,4 +24,5 @@ bool text_next_line(struct slice *rest, struct slice *line);
 /* Returns "line 7: " and the problem. */
 const char *text_problem_at(int line, const char *problem);
 /* Like json_read(), but names the line of a mistake. */
-const char *text_json(struct arena *arena, struct slice text, const struct json **out) MUST_CHECK;
+[[nodiscard]] const char *text_json(struct arena *arena, struct slice text,
+                                    const struct json **out);

@@ -29,9 +29,9 @@ const struct file_checksum *checksums_find(const struct checksums *c, const char
 
 /* The list is empty if the folder has none, because an older version wrote it. It is also empty
  * after an error. -EBADMSG: the file is damaged. */
-int checksums_read(const struct fs *fs, const char *dir, struct checksums *out) MUST_CHECK;
+[[nodiscard]] int checksums_read(const struct fs *fs, const char *dir, struct checksums *out);
 /* Syncs the file, but not its name. 0 or -errno. */
-int checksums_write(const struct fs *fs, const char *dir, const struct checksums *c) MUST_CHECK;
+[[nodiscard]] int checksums_write(const struct fs *fs, const char *dir, const struct checksums *c);
 
 /* Reads a whole file. 0 or -errno. */
-int checksum_of_file(const struct fs *fs, const char *path, uint32_t *crc) MUST_CHECK;
+[[nodiscard]] int checksum_of_file(const struct fs *fs, const char *path, uint32_t *crc);

@@ -11,10 +11,11 @@ struct journal_ends;
 
 /* Reads the folder's journal, if it has one. 0, -EFBIG above JOURNAL_ENDS_BYTES_MAX, or an error
  * of journal_each_lacking(). The caller frees *out in any case. */
-int journal_ends_read(const struct fs *fs, const char *dir, struct journal_ends **out) MUST_CHECK;
+[[nodiscard]] int journal_ends_read(const struct fs *fs, const char *dir,
+                                    struct journal_ends **out);
 void journal_ends_free(struct journal_ends *ends); /* `ends` may be NULL */
 
 /* Finds batches that go on at `position` of a segment of the log in `log_dir`. *out is empty if
  * there are none. -EAGAIN: the node has meanwhile written them, and may have changed them. */
-int journal_ends_find(struct journal_ends *ends, const char *log_dir, int64_t base_offset,
-                      int64_t position, struct slice *out) MUST_CHECK;
+[[nodiscard]] int journal_ends_find(struct journal_ends *ends, const char *log_dir,
+                                    int64_t base_offset, int64_t position, struct slice *out);

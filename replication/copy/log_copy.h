@@ -49,18 +49,18 @@ struct log_copied {
  *   -ENOENT    this topic has no such folder
  *   -EAGAIN    the node replaced or cut segments meanwhile
  *   -EBADMSG   a closed segment is damaged, or was being cut; any file of a backup is */
-int log_copy(const struct log_copy *c, struct log_copied *out) MUST_CHECK;
+[[nodiscard]] int log_copy(const struct log_copy *c, struct log_copied *out);
 
 /* Copies the first `bytes` of the batches of a damaged backup. The folder may be missing. */
-int log_copy_beginning(const struct log_copy *c, int64_t bytes, bool with_start,
-                       struct log_copied *out) MUST_CHECK;
+[[nodiscard]] int log_copy_beginning(const struct log_copy *c, int64_t bytes, bool with_start,
+                                     struct log_copied *out);
 
 /* Keeps the first `bytes` of the batches in a copy, durably. 0 or -errno. */
-int log_copy_shorten(const struct fs *fs, const char *dir, int64_t bytes) MUST_CHECK;
+[[nodiscard]] int log_copy_shorten(const struct fs *fs, const char *dir, int64_t bytes);
 
 /* The base offset of a copy's first segment; 0 without one. 0 or -errno. */
-int log_copy_first_offset(const struct fs *fs, const char *dir, int64_t *offset) MUST_CHECK;
+[[nodiscard]] int log_copy_first_offset(const struct fs *fs, const char *dir, int64_t *offset);
 /* Removes the segments that begin below `offset`, and the stored log start, durably. */
-int log_copy_begin_at(const struct fs *fs, const char *dir, int64_t offset) MUST_CHECK;
+[[nodiscard]] int log_copy_begin_at(const struct fs *fs, const char *dir, int64_t offset);
 /* Stores a log start that lies inside the first segment, durably. */
-int log_copy_set_start(const struct fs *fs, const char *dir, int64_t offset) MUST_CHECK;
+[[nodiscard]] int log_copy_set_start(const struct fs *fs, const char *dir, int64_t offset);

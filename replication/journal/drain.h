@@ -31,6 +31,6 @@ bool drain_help(struct drain *d, int threads);
 bool drain_is_done(const struct drain *d);
 /* Syncs what is left, with the help of `threads`. 0 or -errno, which passes (fs.h) only if
  * another drain of the same segments may succeed. */
-int drain_await(struct drain *d, int threads) MUST_CHECK;
+[[nodiscard]] int drain_await(struct drain *d, int threads);
 /* Empties a drain that has no threads, without a sync. */
 void drain_drop(struct drain *d);

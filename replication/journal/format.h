@@ -45,14 +45,14 @@ struct journal_entry {
 
 void journal_header_encode(const struct journal_header *h, uint8_t out[JOURNAL_HEADER_SIZE]);
 /* 0, -EBADMSG, or -EPROTO if a later version has written it. */
-int journal_header_decode(struct slice bytes, struct journal_header *h) MUST_CHECK;
+[[nodiscard]] int journal_header_decode(struct slice bytes, struct journal_header *h);
 
 size_t journal_entry_size(const struct journal_entry *entry);
 /* Adds an entry to a block, which may be empty. The caller writes the entry's batches to the place
  * that is returned; only their size is taken from `entry`. */
 uint8_t *journal_entry_add(struct buffer *block, const struct journal_entry *entry);
 /* Takes the next entry off *rest. 1, 0 at the end, or -EBADMSG. */
-int journal_entry_next(struct slice *rest, struct journal_entry *entry) MUST_CHECK;
+[[nodiscard]] int journal_entry_next(struct slice *rest, struct journal_entry *entry);
 
 /* Completes a block with entries, and pads it. */
 void journal_block_seal(struct buffer *block, int64_t id, struct journal_numbers n, int32_t unit);

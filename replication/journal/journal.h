@@ -49,15 +49,15 @@ struct journal_counts {
 
 /* Creates an empty journal of at most bytes_max. The earlier one was replayed. `place` is copied,
  * and `counts` lives longer than the journal. 0 or -errno. */
-int journal_open(const struct journal_place *place, int64_t bytes_max,
-                 struct journal_counts *counts, struct journal **out) MUST_CHECK;
+[[nodiscard]] int journal_open(const struct journal_place *place, int64_t bytes_max,
+                               struct journal_counts *counts, struct journal **out);
 /* Syncs all segments that rely on the journal, and removes it. No drain is under way. After an
  * -errno the next start replays it. */
-int journal_close(struct journal *j) MUST_CHECK;
+[[nodiscard]] int journal_close(struct journal *j);
 /* Frees the memory, and writes nothing. `j` may be NULL. */
 void journal_free(struct journal *j);
 /* Empties the file durably, then takes the note back, then removes the file. 0 or -errno. */
-int journal_remove(const struct journal_place *place, bool noted) MUST_CHECK;
+[[nodiscard]] int journal_remove(const struct journal_place *place, bool noted);
 
 /* Returns a number for log_join_journal() that no log has had. */
 int64_t journal_new_mark(struct journal *j);
@@ -68,11 +68,11 @@ bool journal_is_broken(const struct journal *j);
 bool journal_commit_is_due(const struct journal *j);
 /* Copies an offered flush (log_offer_flush()) into the next commit. Returns false if it cannot; the
  * caller then uses log_flush_sync(). The log's lock is not needed. */
-bool journal_add(struct journal *j, const struct log_flush *flush) MUST_CHECK;
+[[nodiscard]] bool journal_add(struct journal *j, const struct log_flush *flush);
 /* Writes and syncs what was added. After 0, those flushes are durable, and log_flush_end() follows.
  * After an -errno they still need log_flush_sync(). But if `names_error` is an -errno, a log's
  * first flush ends with that one, because a second sync of the log folder would prove nothing. */
-int journal_commit(struct journal *j, int64_t now_ms, int *names_error) MUST_CHECK;
+[[nodiscard]] int journal_commit(struct journal *j, int64_t now_ms, int *names_error);
 
 /* After a commit: may start to write the segment with the most new bytes to the disk. Otherwise
  * they would pile up in the page cache, and the journal's syncs would wait for all of them when the
@@ -94,4 +94,4 @@ void journal_drain_begin(struct journal *j, struct drain *drain);
 /* Finishes the drain, and frees the room of its blocks. Returns 0, or -errno of a segment's sync.
  * All entries are then kept for the next start, and the caller uses log_check_journaled().
  * After fs_error_passes(), nothing has failed: the next drain takes those segments, too. */
-int journal_drain_end(struct journal *j, struct drain *drain) MUST_CHECK;
+[[nodiscard]] int journal_drain_end(struct journal *j, struct drain *drain);

@@ -11,11 +11,11 @@
  * the note that it may lack records (log_doubt.h).
  *
  * After an -errno the journal is still there, and no log of the folder may be opened. */
-int journal_replay(const struct journal_place *place, int64_t noted_id) MUST_CHECK;
+[[nodiscard]] int journal_replay(const struct journal_place *place, int64_t noted_id);
 
 /* Calls `each` for the entries of the folder's journal whose batches the segments lack. It changes
  * nothing, and the node may be running. Returns 0, the first other result of `each`, or -errno.
  * -ESTALE: a folder lacks whole files, which only a replay makes again. */
 typedef int journal_visit(void *arg, const struct journal_entry *entry);
-int journal_each_lacking(const struct fs *fs, const char *dir, journal_visit *each,
-                         void *arg) MUST_CHECK;
+[[nodiscard]] int journal_each_lacking(const struct fs *fs, const char *dir, journal_visit *each,
+                                       void *arg);

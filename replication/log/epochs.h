@@ -39,15 +39,15 @@ void epochs_init(struct epochs *e, const struct fs *fs, const char *path);
 void epochs_deinit(struct epochs *e);
 
 /* Reads the file. After -ENOENT and -EBADMSG there are no entries. */
-int epochs_load(struct epochs *e) MUST_CHECK;
+[[nodiscard]] int epochs_load(struct epochs *e);
 /* Writes all entries durably. */
-int epochs_store(const struct epochs *e) MUST_CHECK;
+[[nodiscard]] int epochs_store(const struct epochs *e);
 
 /* Writes all entries, but does not sync. */
-int epochs_put(const struct epochs *e) MUST_CHECK;
+[[nodiscard]] int epochs_put(const struct epochs *e);
 
 /* Writes all entries without a sync, and ends `deferred`: every later change is durable. */
-int epochs_settle(struct epochs *e) MUST_CHECK;
+[[nodiscard]] int epochs_settle(struct epochs *e);
 
 /* Notes in memory that `epoch` begins at start_offset, unless it has begun before. Entries that
  * contradict it are removed: later epochs, later starts, and epochs without records at the same
@@ -56,11 +56,11 @@ int epochs_settle(struct epochs *e) MUST_CHECK;
 bool epochs_note(struct epochs *e, int32_t epoch, int64_t start_offset);
 
 /* Removes the entries that start at or above end_offset. */
-int epochs_truncate_end(struct epochs *e, int64_t end_offset) MUST_CHECK;
+[[nodiscard]] int epochs_truncate_end(struct epochs *e, int64_t end_offset);
 /* Removes, in memory, the epochs that lie wholly below start_offset. The epoch that contains
  * start_offset now starts there. */
 void epochs_truncate_start(struct epochs *e, int64_t start_offset);
-int epochs_clear(struct epochs *e) MUST_CHECK;
+[[nodiscard]] int epochs_clear(struct epochs *e);
 
 /* Returns the latest epoch; -1 if there is none. */
 int32_t epochs_latest(const struct epochs *e, int64_t *start_offset);

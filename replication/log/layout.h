@@ -34,6 +34,6 @@ struct layout {
 void layout_encode(const struct layout *l, struct buffer *out);
 /* Adds an encoded layout of the same mark, which may be an earlier or a later one. 0 or
  * -EBADMSG. */
-int layout_merge(struct layout *l, struct slice bytes) MUST_CHECK;
+[[nodiscard]] int layout_merge(struct layout *l, struct slice bytes);
 /* Leaves it empty. */
 void layout_deinit(struct layout *l);

@@ -99,7 +99,7 @@ struct log_config log_config_default(void);
  *   ERR_OPERATION_NOT_ATTEMPTED  it was canceled. The next opening finds the same files */
 enum error_code log_open(const char *dir, const struct fs *fs, const struct log_config *config,
                          struct uuid topic_id, bool clean, int64_t recovery_point, int64_t now_ms,
-                         struct log **log) MUST_CHECK;
+                         struct log **log);
 
 struct log_peek {
     int64_t end_offset; /* 0 if there is no log */
@@ -109,8 +109,8 @@ struct log_peek {
 /* Tells how far the log goes that log_open() would open with config->salvage. It reads all of the
  * log, and changes nothing. A compaction that was cut short is only finished by log_open(), so try
  * that first. 0, -ECANCELED, or another -errno. */
-int log_peek(const char *dir, const struct fs *fs, const struct log_config *config,
-             struct log_peek *out) MUST_CHECK;
+[[nodiscard]] int log_peek(const char *dir, const struct fs *fs, const struct log_config *config,
+                           struct log_peek *out);
 
 /* Closes the files, but does not flush them. For a clean stop, call log_flush_begin(),
  * log_flush_sync() and log_flush_end() before. */
@@ -120,7 +120,7 @@ void log_close(struct log *log);
  * -errno. The new name is not synced. If a power cut brings the old name back, the next start finds
  * the folder again. A new log of the same name syncs the folder above it before its records
  * count. */
-int log_retire(struct log *log, char retired[FS_PATH_MAX]) MUST_CHECK;
+[[nodiscard]] int log_retire(struct log *log, char retired[FS_PATH_MAX]);
 
 void log_configure(struct log *log, const struct log_config *config);
 /* A write, truncation or sync has failed permanently. The log refuses everything until it is opened
@@ -137,8 +137,7 @@ bool log_met_full_disk(const struct log *log);
 
 /* Call this after log_open(), with what the checkpoints of the log folder say: the log start, which
  * counts if the log has stored none, and the offset up to which the log was compacted. */
-enum error_code log_restore(struct log *log, int64_t start_offset,
-                            int64_t cleaned_offset) MUST_CHECK;
+enum error_code log_restore(struct log *log, int64_t start_offset, int64_t cleaned_offset);
 
 /* The first offset on this disk. Clients get partition_start_offset(). */
 int64_t log_start_offset(const struct log *log);
@@ -164,14 +163,13 @@ int64_t log_max_timestamp(struct log *log, int64_t *offset);
  *                              Otherwise the log has failed, and refuses everything until it is
  *                              opened again */
 enum error_code log_append(struct log *log, uint8_t *batch, size_t size, int32_t leader_epoch,
-                           int64_t now_ms, int64_t *base_offset) MUST_CHECK;
+                           int64_t now_ms, int64_t *base_offset);
 
 /* Appends batches from the leader. It keeps their offsets and epochs, checks the checksums, and
  * updates the leader epochs and the producer state. A partial batch at the end is ignored.
  * `records` must start at the log's end offset, or above it after a gap that compaction left.
  *   ERR_CORRUPT_MESSAGE   a checksum or header is wrong; that batch was not appended */
-enum error_code log_append_as_follower(struct log *log, struct slice records,
-                                       int64_t now_ms) MUST_CHECK;
+enum error_code log_append_as_follower(struct log *log, struct slice records, int64_t now_ms);
 
 /* Where reading stops. */
 struct log_read_limits {
@@ -210,7 +208,7 @@ struct log_read {
 /* Returns whole batches, from the one that contains `offset` on, or from the first one after it.
  *   ERR_OFFSET_OUT_OF_RANGE  `offset` is below the log start or above the log's end */
 enum error_code log_read(struct log *log, int64_t offset, const struct log_read_limits *limits,
-                         struct log_read *out) MUST_CHECK;
+                         struct log_read *out);
 
 /* Returns the end offset of the batches that log_read() just returned, which are not empty. */
 int64_t log_read_end_offset(const struct log_read *read);
@@ -223,7 +221,7 @@ int64_t log_bytes_between(struct log *log, int64_t offset, int64_t end_offset);
  * is -1 when there is none. */
 enum error_code log_find_timestamp(struct log *log, int64_t timestamp, int64_t end_offset,
                                    int64_t *offset, int64_t *record_timestamp,
-                                   int32_t *leader_epoch) MUST_CHECK;
+                                   int32_t *leader_epoch);
 
 /* Returns the timestamp of the first record of the batch that has `offset`, or of the next batch if
  * there are no more records at `offset`. For the lag of consumers; -1 if there is none. */
@@ -232,16 +230,16 @@ int64_t log_time_at(struct log *log, int64_t offset);
 /* Removes everything at and above `offset`: records, index entries, and leader epochs that start
  * there, even if no record is removed. The producer state is rebuilt. The truncation is durable
  * when this returns. */
-enum error_code log_truncate(struct log *log, int64_t offset, int64_t now_ms) MUST_CHECK;
+enum error_code log_truncate(struct log *log, int64_t offset, int64_t now_ms);
 
 /* Removes all records and begins at `offset`. A follower does this when the leader has nothing that
  * this log has. */
-enum error_code log_truncate_fully(struct log *log, int64_t offset) MUST_CHECK;
+enum error_code log_truncate_fully(struct log *log, int64_t offset);
 
 /* Raises the log start offset, because of DeleteRecords or the leader's log start. Retention later
  * deletes the segments that are wholly below it. The next flush stores the new start; until then, a
  * crash brings the old one back. */
-enum error_code log_raise_start(struct log *log, int64_t offset) MUST_CHECK;
+enum error_code log_raise_start(struct log *log, int64_t offset);
 /* Whether a raised log start is not on disk yet. */
 bool log_start_is_behind(const struct log *log);
 
@@ -251,7 +249,7 @@ bool log_start_is_behind(const struct log *log);
  * comes. It becomes durable with the epoch's first record. Without one, a crash forgets it, as in
  * Apache Kafka. That does no harm, because the next leader has a later epoch. So a node can take
  * over many partitions without waiting for the disk. */
-enum error_code log_begin_epoch(struct log *log, int32_t epoch) MUST_CHECK;
+enum error_code log_begin_epoch(struct log *log, int32_t epoch);
 /* Returns the latest leader epoch and its start offset; -1 if there is none. */
 int32_t log_latest_epoch(const struct log *log, int64_t *start_offset);
 /* Returns the leader epoch of the record at `offset`; -1 if it is unknown. */
@@ -296,13 +294,13 @@ bool log_flush_is_due(const struct log *log, int64_t waited_ms);
  * now. The lock is held. */
 bool log_flush_begin(struct log *log, struct log_flush *flush);
 /* Syncs what was chosen, without the lock. 0 or -errno. */
-int log_flush_sync(struct log *log, struct log_flush *flush) MUST_CHECK;
+[[nodiscard]] int log_flush_sync(struct log *log, struct log_flush *flush);
 /* Notes the result and releases the segments. The lock is held. After a failed sync the log has
  * failed and is never synced again (ERR_KAFKA_STORAGE_ERROR). The same error without a failed log
  * means that there was no file descriptor, or no room for storing the log start. The caller then
  * tries again after a pause. If the log was truncated meanwhile, the flush does not raise the
  * flushed end offset. */
-enum error_code log_flush_end(struct log *log, struct log_flush *flush, int sync_error) MUST_CHECK;
+enum error_code log_flush_end(struct log *log, struct log_flush *flush, int sync_error);
 /* Releases the segments without noting a result, because the log will be deleted. */
 void log_flush_drop(struct log_flush *flush);
 
@@ -368,4 +366,4 @@ int64_t log_due_end(const struct log *log, struct log_limits limits, int64_t now
 /* Removes the files of segments that were deleted file_delete_delay_ms ago. */
 void log_remove_deleted(struct log *log, int64_t now_ms);
 /* Writes the producer snapshot and the indexes for a clean stop. */
-enum error_code log_checkpoint(struct log *log) MUST_CHECK;
+enum error_code log_checkpoint(struct log *log);

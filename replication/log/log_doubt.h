@@ -19,7 +19,7 @@ void log_end_doubt(struct log *log);
 
 /* Notes in the log's folder that acknowledged records may be missing. After the next crash, the log
  * would look whole without that. The note is not synced. 0 or -errno. */
-int log_note_loss(struct log *log) MUST_CHECK;
+[[nodiscard]] int log_note_loss(struct log *log);
 bool log_has_loss(const struct log *log);
 /* Removes the note, if there is one. The log is known to be complete again. */
 void log_forget_loss(struct log *log);
@@ -38,5 +38,4 @@ bool log_has_copied_compacted(const struct log *log);
  * with the gap, and the batch must end at or below end_offset_max. The leader has then checked it
  * against its own log (log_check_recent()).
  *   ERR_CORRUPT_MESSAGE  the answer begins with a gap that is not accepted */
-enum error_code log_refuse_gap(struct log *log, struct slice *records,
-                               int64_t end_offset_max) MUST_CHECK;
+enum error_code log_refuse_gap(struct log *log, struct slice *records, int64_t end_offset_max);

@@ -130,47 +130,48 @@ void log_clear_marks(struct log *log);
  * differs between segments. So segments that begin together are not all closed together. */
 int64_t log_segment_age_max_ms(const struct log *log);
 /* Adds a new, empty segment to the list. 0 or -errno. */
-int log_add_segment(struct log *log, int64_t base_offset, int64_t now_ms) MUST_CHECK;
+[[nodiscard]] int log_add_segment(struct log *log, int64_t base_offset, int64_t now_ms);
 /* Makes a fresh log's folder durable at once, before a change that has to be durable. The lock is
  * held. */
-int log_settle(struct log *log) MUST_CHECK;
+[[nodiscard]] int log_settle(struct log *log);
 /* Notes that everything below `offset` is on disk, which the next checkpoint tells of. */
 void log_note_flushed(struct log *log, int64_t offset);
 /* Returns the index of the first segment that has something which is not durable. */
 size_t log_first_unsynced(const struct log *log);
 /* Renames a mark to its successor, durably. 0 or -errno. */
-int log_replace_mark(struct log *log, int64_t mark) MUST_CHECK;
+[[nodiscard]] int log_replace_mark(struct log *log, int64_t mark);
 /* These enclose a change that takes something from the folder. If the process dies between them,
  * the next one cannot leave the syncs to the journal, which only adds. 0 or -errno. */
-int log_cutting_begin(struct log *log) MUST_CHECK;
+[[nodiscard]] int log_cutting_begin(struct log *log);
 void log_cutting_end(struct log *log);
 /* Makes a segment durable. The lock is held. */
-int log_sync_segment(struct segment *seg) MUST_CHECK;
+[[nodiscard]] int log_sync_segment(struct segment *seg);
 
 /* Reads a whole batch into `bytes`, which is cleared first, and checks its checksum. 0, -EBADMSG,
  * or another -errno. */
-int log_load_batch(struct log *log, const struct log_found *found, struct buffer *bytes) MUST_CHECK;
+[[nodiscard]] int log_load_batch(struct log *log, const struct log_found *found,
+                                 struct buffer *bytes);
 /* Creates LOG_GAPS_FILE, which the next flush makes durable. 0 or -errno. */
-int log_note_gaps(struct log *log) MUST_CHECK;
+[[nodiscard]] int log_note_gaps(struct log *log);
 /* The same for LOG_MIXED_EPOCHS_FILE, if the log needs it. Call it before the epochs are
  * written. */
-int log_note_unsure_epochs(struct log *log) MUST_CHECK;
+[[nodiscard]] int log_note_unsure_epochs(struct log *log);
 /* Writes the producer snapshot for the log's end, and the summary of the segment that ends
  * there. */
-int log_store_snapshot(struct log *log) MUST_CHECK;
+[[nodiscard]] int log_store_snapshot(struct log *log);
 /* Removes the producer snapshots with offset >= from and < to. */
 void log_remove_snapshots(struct log *log, int64_t from, int64_t to);
 /* Returns -ECANCELED if the loading was canceled, otherwise 0. It is called between two batches, so
  * that a stop does not wait for a large log. */
-int log_check_canceled(const struct log *log) MUST_CHECK;
+[[nodiscard]] int log_check_canceled(const struct log *log);
 /* Rebuilds the producer state from the newest usable snapshot and the batch headers after it. The
  * transaction indexes from `txns_from` on are rebuilt as well (INT64_MAX: none). */
-int log_rebuild_producers(struct log *log, int64_t txns_from, int64_t now_ms) MUST_CHECK;
+[[nodiscard]] int log_rebuild_producers(struct log *log, int64_t txns_from, int64_t now_ms);
 /* Stores the log start in its file. Nothing happens if the log has begun anew, which shows in
  * `lives`. Any thread. 0 or -errno. */
-int log_store_start(struct log *log, int64_t start_offset, int64_t lives) MUST_CHECK;
+[[nodiscard]] int log_store_start(struct log *log, int64_t start_offset, int64_t lives);
 /* Deletes the first segment. Its files are renamed now, and removed later. 0 or -errno. */
-int log_delete_first(struct log *log, int64_t now_ms) MUST_CHECK;
+[[nodiscard]] int log_delete_first(struct log *log, int64_t now_ms);
 
 /* Users write the largest number for a delay that never ends. */
 static inline int64_t log_time_after(int64_t now_ms, int64_t delay_ms)
@@ -181,11 +182,11 @@ static inline int64_t log_time_after(int64_t now_ms, int64_t delay_ms)
 /* Call it before records from `offset` on leave the log, because the checkpoint may have a higher
  * recovery point. Without the note, a start would take them for lost, and records that are appended
  * afterwards for flushed. 0 or -errno. */
-int log_note_truncation(struct log *log, int64_t offset) MUST_CHECK;
+[[nodiscard]] int log_note_truncation(struct log *log, int64_t offset);
 
 /* --- log_cleaned.c; those with a result return 0 or -errno --- */
 
 void log_lower_cleaned(struct log *log, int64_t offset);
-int log_restore_cleaned(struct log *log, int64_t checkpointed) MUST_CHECK;
-int log_store_cleaned(struct log *log) MUST_CHECK; /* durably, if it was lowered */
+[[nodiscard]] int log_restore_cleaned(struct log *log, int64_t checkpointed);
+[[nodiscard]] int log_store_cleaned(struct log *log); /* durably, if it was lowered */
 void log_cleaned_checkpointed(struct log *log);

@@ -58,10 +58,10 @@ size_t log_owing_segments(struct log *log, struct segment *const **first);
  * lasts until the log leaves the journal, or has a new segment. */
 void log_hold_appends(struct log *log, bool holds);
 /* Ends that, and writes what waits. 0 or -errno; it then goes on waiting. */
-int log_write_held(struct log *log) MUST_CHECK;
+[[nodiscard]] int log_write_held(struct log *log);
 /* Syncs all that may be only in the journal, and replaces the mark durably. All entries of this log
  * are void then. 0 or -errno. */
-int log_leave_journal(struct log *log) MUST_CHECK;
+[[nodiscard]] int log_leave_journal(struct log *log);
 /* Removes the mark or its successor, because the journal has been emptied for good. */
 void log_forget_journal(struct log *log);
 /* Makes the log fail if the journal could not sync one of its segments. */

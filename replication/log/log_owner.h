@@ -31,11 +31,11 @@ void log_retry_compaction(struct log *log);
 void log_places(const struct log *log, uintptr_t places[LOG_PLACES]);
 
 /* Closes the active segment and begins the next one at base_offset (>= the log's end). */
-enum error_code log_roll(struct log *log, int64_t base_offset, int64_t now_ms) MUST_CHECK;
+enum error_code log_roll(struct log *log, int64_t base_offset, int64_t now_ms);
 /* Makes the name and the small files of a fresh log's folder durable, which is necessary before its
  * first batch counts. The sync of the first segment makes the folder's content durable. Needs no
  * lock. 0 or -errno. */
-int log_sync_folder(const struct log *log) MUST_CHECK;
+[[nodiscard]] int log_sync_folder(const struct log *log);
 /* Returns the recovery point for a checkpoint: everything below it is on disk. */
 int64_t log_tell_recovery_point(struct log *log);
 /* Notes that these checkpoints are on disk. No truncation before them needs a note any more. */
@@ -44,7 +44,7 @@ void log_recovery_point_stored(struct log *log);
 int64_t log_stored_cleaned_offset(const struct log *log);
 /* Corrects a stored start or cleaned offset that is above the log's end. It is harmless until the
  * log grows, so only an append has to fail with this call. 0 or -errno. */
-int log_store_lowered(struct log *log) MUST_CHECK;
+[[nodiscard]] int log_store_lowered(struct log *log);
 /* Begins a new life of the log: other threads that are storing an old log start do not finish it.
  * The lock is held. */
 void log_begin_life(struct log *log);
@@ -53,4 +53,4 @@ void log_begin_life(struct log *log);
  * to `dir`. `next` takes over what the records do not tell: epochs without records, and how far the
  * log was compacted. No other thread uses `next` yet. The new name is not synced: call
  * log_sync_folder(). 0 or -errno; after an error nothing has changed. */
-int log_succeed(struct log *next, const struct log *log, const char *dir) MUST_CHECK;
+[[nodiscard]] int log_succeed(struct log *next, const struct log *log, const char *dir);

@@ -20,16 +20,17 @@ struct log_found {
 
 /* Calls `each` for the batches with last offset >= from. Returns 0, the first non-zero result of
  * `each`, or -errno. */
-int log_each_header(struct log *log, int64_t from,
-                    int (*each)(void *arg, const struct log_found *found), void *arg) MUST_CHECK;
+[[nodiscard]] int log_each_header(struct log *log, int64_t from,
+                                  int (*each)(void *arg, const struct log_found *found), void *arg);
 /* Finds the first batch with last offset >= from. Returns 1, 0 if there is none, or -errno. */
-int log_find_header(struct log *log, int64_t from, struct batch_header *h) MUST_CHECK;
+[[nodiscard]] int log_find_header(struct log *log, int64_t from, struct batch_header *h);
 /* The largest timestamp of the batch's records with offset >= from; -1: there is none. */
 int64_t log_newest_in_batch(struct slice batch, const struct batch_header *h, int64_t from);
 /* Finds the batch's first record with offset >= from and at least this timestamp. Returns 1, 0 or
  * -errno. */
-int log_find_in_batch(struct slice batch, const struct batch_header *h, int64_t timestamp,
-                      int64_t from, int64_t *offset, int64_t *record_time) MUST_CHECK;
+[[nodiscard]] int log_find_in_batch(struct slice batch, const struct batch_header *h,
+                                    int64_t timestamp, int64_t from, int64_t *offset,
+                                    int64_t *record_time);
 
 struct log_segments {
     struct segment *const *items; /* the last one is active */

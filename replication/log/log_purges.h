@@ -17,13 +17,13 @@
 struct log_purges log_purges(const struct log *log);
 
 /* Reads the file, which the folder has. 0 or -errno. */
-int log_purges_load(struct log *log) MUST_CHECK;
+[[nodiscard]] int log_purges_load(struct log *log);
 /* Stores another end offset, durably. 0 or -errno. */
-int log_purges_store(struct log *log, int64_t end_offset) MUST_CHECK;
+[[nodiscard]] int log_purges_store(struct log *log, int64_t end_offset);
 /* Stores in `copy` what the file of `log` says, if it has one. 0 or -errno. */
-int log_purges_copy(struct log *copy, const struct log *log) MUST_CHECK;
+[[nodiscard]] int log_purges_copy(struct log *copy, const struct log *log);
 /* Call it before a compacted segment is swapped in. end_offset is that of the last tombstone or
  * marker that was purged from it; 0: none. 0 or -errno. */
-int log_purges_note(struct log *log, int64_t end_offset) MUST_CHECK;
+[[nodiscard]] int log_purges_note(struct log *log, int64_t end_offset);
 /* Call it with the same offset at the moment of the swap, so that followers notice it. */
 void log_purges_count(struct log *log, int64_t end_offset);

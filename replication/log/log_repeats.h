@@ -20,5 +20,4 @@
  *   ERR_UNKNOWN_PRODUCER_ID            other records have these numbers; the transaction aborts
  *   ERR_OUT_OF_ORDER_SEQUENCE_NUMBER   the same outside a transaction; a new epoch begins
  *   ERR_KAFKA_STORAGE_ERROR            the log cannot be read now */
-enum error_code log_check_repeat(struct log *log, struct slice batch,
-                                 const struct batch_header *h) MUST_CHECK;
+enum error_code log_check_repeat(struct log *log, struct slice batch, const struct batch_header *h);

@@ -14,14 +14,14 @@ void log_print_number(int64_t number, char text[LOG_NUMBER_SIZE]);
 
 /* Reads such a file from a log's folder. *number is `missing` if there is none, or if it is
  * damaged. 0 or -errno. */
-int log_read_number(const struct fs *fs, const char *dir, const char *name, int64_t missing,
-                    int64_t *number) MUST_CHECK;
+[[nodiscard]] int log_read_number(const struct fs *fs, const char *dir, const char *name,
+                                  int64_t missing, int64_t *number);
 
 /* Writes such a file, durably. 0 or -errno. */
-int log_write_number(const struct fs *fs, const char *dir, const char *name,
-                     int64_t number) MUST_CHECK;
+[[nodiscard]] int log_write_number(const struct fs *fs, const char *dir, const char *name,
+                                   int64_t number);
 
 /* Call this before the log is opened. `noted` is the first segment's offset as last noted in the
  * checkpoints. Retention or truncation may have raised it since; the folder shows that. Returns 1,
  * 0 if records are missing, or -errno. */
-int log_start_is_whole(const struct fs *fs, const char *dir, int64_t noted) MUST_CHECK;
+[[nodiscard]] int log_start_is_whole(const struct fs *fs, const char *dir, int64_t noted);

@@ -35,4 +35,4 @@ int64_t log_txn_marker(const struct log *log, int64_t producer_id);
  * end a later transaction.
  *   ERR_INVALID_PRODUCER_EPOCH, ERR_TRANSACTION_COORDINATOR_FENCED */
 enum error_code log_check_marker(const struct log *log, const struct batch_header *batch,
-                                 int32_t coordinator_epoch, bool strict) MUST_CHECK;
+                                 int32_t coordinator_epoch, bool strict);

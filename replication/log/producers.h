@@ -101,6 +101,6 @@ void producers_expire(struct producers *ps, int64_t now_ms, int64_t expiration_m
 /* Appends a snapshot. */
 void producers_encode(struct producers *ps, struct buffer *out);
 /* Writes a snapshot file without a sync. A torn file is not loaded. */
-int producers_store(struct producers *ps, const struct fs *fs, const char *path) MUST_CHECK;
+[[nodiscard]] int producers_store(struct producers *ps, const struct fs *fs, const char *path);
 /* Replaces the state by that of a snapshot. -EBADMSG if the file is torn or no snapshot. */
-int producers_load(struct producers *ps, const struct fs *fs, const char *path) MUST_CHECK;
+[[nodiscard]] int producers_load(struct producers *ps, const struct fs *fs, const char *path);

@@ -24,6 +24,6 @@
 void summary_store(const struct log *log, struct segment *seg);
 /* Compares a loaded segment with its summary, and notes the last two checksums in it. 0, -EBADMSG
  * if they differ, or the -errno of a shortage. */
-int summary_load(struct segment *seg) MUST_CHECK;
+[[nodiscard]] int summary_load(struct segment *seg);
 /* Returns the checksum of what the log's epochs say about the segment. It is never 0. */
 uint32_t summary_epochs_crc(const struct log *log, const struct segment *seg);

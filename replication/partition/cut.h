@@ -28,7 +28,7 @@ const char *cut_refusal(const struct partition *p, const struct cut *cut);
  *   ERR_OPERATION_NOT_ATTEMPTED  cuts.def refuses it; that is logged, and nothing has changed
  *   ERR_KAFKA_STORAGE_ERROR */
 enum error_code partition_cut(struct partition *p, const struct cut *cut,
-                              struct partition_effects *fx) MUST_CHECK;
+                              struct partition_effects *fx);
 /* No record from this offset on has made compaction remove an older one. A cut below it may leave a
  * log that lacks values which are valid again. */
 int64_t cut_compaction_used_end(const struct partition *p);

@@ -151,7 +151,7 @@ void partition_free(struct partition *p);
  * partition epoch; one that is not newer changes nothing but `absent`. A newer partition epoch in
  * the same leader epoch keeps what the leader knows of its followers. */
 enum error_code partition_apply(struct partition *p, const struct partition_state *state,
-                                int64_t now_ms, struct partition_effects *fx) MUST_CHECK;
+                                int64_t now_ms, struct partition_effects *fx);
 void partition_configure(struct partition *p, const struct partition_config *config);
 
 /* --- Leader --- */
@@ -183,8 +183,7 @@ enum log_producer_check partition_check_producer(struct partition *p,
  *   errors of the producer's state (producers.h) */
 enum error_code partition_append(struct partition *p, uint8_t *batch, size_t size,
                                  const struct batch_header *header, int16_t acks, int64_t now_ms,
-                                 struct partition_append_result *out,
-                                 struct partition_effects *fx) MUST_CHECK;
+                                 struct partition_append_result *out, struct partition_effects *fx);
 
 /* Tells the leader that its own log is on disk up to log_flushed_end_offset(). */
 void partition_flushed(struct partition *p, int64_t now_ms, struct partition_effects *fx);
@@ -211,7 +210,7 @@ struct follower_fetch {
  *   ERR_OFFSET_OUT_OF_RANGE
  *   ERR_STALE_BROKER_EPOCH   the broker has fetched under a newer broker epoch already */
 enum error_code partition_follower_fetched(struct partition *p, const struct follower_fetch *fetch,
-                                           int64_t now_ms, struct partition_effects *fx) MUST_CHECK;
+                                           int64_t now_ms, struct partition_effects *fx);
 
 /* Called periodically. Removes lagging followers from the ISR, sends an unanswered proposal again,
  * and adds followers that have caught up. */
@@ -230,12 +229,10 @@ void partition_proposal_failed(struct partition *p, const struct isr_proposal *p
 
 /* Checks that this replica leads, and the request's current leader epoch (-1: not given). Returns
  * ERR_NONE, ERR_NOT_LEADER_OR_FOLLOWER, ERR_FENCED_LEADER_EPOCH or ERR_UNKNOWN_LEADER_EPOCH. */
-enum error_code partition_check_leader(const struct partition *p,
-                                       int32_t current_leader_epoch) MUST_CHECK;
+enum error_code partition_check_leader(const struct partition *p, int32_t current_leader_epoch);
 
 /* The same check for a consumer, which may read from a follower as well (KIP-392). */
-enum error_code partition_check_readable(const struct partition *p,
-                                         int32_t current_leader_epoch) MUST_CHECK;
+enum error_code partition_check_readable(const struct partition *p, int32_t current_leader_epoch);
 
 /* Chooses the replica from which a consumer should read `offset` (KIP-392). `near` are the brokers
  * near the consumer. If the leader is one of them, it is chosen. Otherwise it is the nearby member
@@ -275,13 +272,12 @@ struct partition_read {
  * follower finds its new position by them. */
 enum error_code partition_read(struct partition *p, int64_t offset, int32_t last_fetched_epoch,
                                enum partition_read_upto upto, int32_t bytes_max, bool at_least_one,
-                               struct partition_read *out) MUST_CHECK;
+                               struct partition_read *out);
 
 /* The same, with all limits of the log but limits.end_offset, which `upto` sets. */
 enum error_code partition_read_within(struct partition *p, int64_t offset,
                                       int32_t last_fetched_epoch, enum partition_read_upto upto,
-                                      struct log_read_limits limits,
-                                      struct partition_read *out) MUST_CHECK;
+                                      struct log_read_limits limits, struct partition_read *out);
 
 /* For ListOffsets. `timestamp` is >= 0, or one of Kafka's special values: -1 latest, -2 earliest,
  * -3 max timestamp, -4 earliest local, -5 latest tiered (there is none). A new leader does not know
@@ -290,17 +286,16 @@ enum error_code partition_read_within(struct partition *p, int64_t offset,
  * committed. *offset is -1 when there is no such record. */
 enum error_code partition_list_offset(struct partition *p, int64_t timestamp,
                                       enum partition_read_upto upto, int64_t *offset,
-                                      int64_t *record_timestamp, int32_t *leader_epoch) MUST_CHECK;
+                                      int64_t *record_timestamp, int32_t *leader_epoch);
 
 /* For OffsetForLeaderEpoch. An epoch whose records are all deleted ended where the first known one
  * begins. A consumer that had read all of them goes on there. */
 enum error_code partition_epoch_end(struct partition *p, int32_t asked, int32_t *epoch,
-                                    int64_t *end_offset) MUST_CHECK;
+                                    int64_t *end_offset);
 
 /* For DeleteRecords, on the leader. offset -1 stands for the high watermark. The deletion is
  * complete when partition_low_watermark() has reached the offset. */
-enum error_code partition_delete_records(struct partition *p, int64_t offset,
-                                         int64_t *log_start) MUST_CHECK;
+enum error_code partition_delete_records(struct partition *p, int64_t offset, int64_t *log_start);
 /* The smallest log start that the ISR's members have on disk, as far as the leader knows. No
  * possible next leader shows records below it. While the ISR is smaller than min.insync.replicas,
  * all replicas are included, because a replica outside the ISR may then be elected. Members of an
@@ -373,7 +368,7 @@ struct fetched {
 /* Whether the answer tells the follower to remove records, or to begin elsewhere. */
 bool partition_fetched_cuts(const struct fetched *answer);
 enum error_code partition_fetched(struct partition *p, const struct fetched *answer, int64_t now_ms,
-                                  struct partition_effects *fx) MUST_CHECK;
+                                  struct partition_effects *fx);
 
 /* --- Facts --- */
 /* Whether the ISR has fewer members than min.insync.replicas, or than there are replicas if these

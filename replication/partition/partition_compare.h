@@ -61,4 +61,4 @@ bool partition_compare_takes(struct partition *p, const struct fetched *answer, 
                              enum error_code *err, struct partition_effects *fx);
 /* Cuts the log at its first batch from `offset` on that the leader's `records` have replaced. */
 enum error_code partition_compare_records(struct partition *p, int64_t offset, struct slice records,
-                                          int64_t wall_ms, struct partition_effects *fx) MUST_CHECK;
+                                          int64_t wall_ms, struct partition_effects *fx);

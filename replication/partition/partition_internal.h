@@ -131,17 +131,17 @@ bool partition_node_in(const int32_t *nodes, int count, int32_t node_id);
 
 /* Removes a follower's records from `offset` on, which the leader does not have. */
 enum error_code follower_cut_back(struct partition *p, enum cut_reason reason, int64_t offset,
-                                  int64_t wall_ms, struct partition_effects *fx) MUST_CHECK;
+                                  int64_t wall_ms, struct partition_effects *fx);
 
 /* --- partition_tier.c --- */
 
 /* Takes a newer head, and makes the log fit it. It comes before the role. */
 enum error_code tier_apply(struct partition *p, const struct partition_state *state,
-                           struct partition_effects *fx) MUST_CHECK;
+                           struct partition_effects *fx);
 /* Whether a follower shall copy only what the store lacks. */
 bool tier_sends_to_tail(const struct partition *p, const struct follower_fetch *fetch);
 enum error_code tier_follow_tail(struct partition *p, const struct fetched *answer, int64_t now_ms,
-                                 struct partition_effects *fx) MUST_CHECK;
+                                 struct partition_effects *fx);
 
 /* --- partition_retention.c --- */
 
@@ -198,5 +198,4 @@ void isr_propose_verdict(struct partition *p, enum handover_verdict verdict, int
                          struct partition_effects *fx);
 
 /* partition_undeleted.c. The leader's epoch has begun. */
-enum error_code undeleted_after_leading(struct partition *p,
-                                        struct partition_effects *fx) MUST_CHECK;
+enum error_code undeleted_after_leading(struct partition *p, struct partition_effects *fx);

@@ -67,8 +67,7 @@ struct mirror_need {
  *   the source's error, and those of the log */
 enum error_code partition_mirrored(struct partition *p, struct mirror_position at,
                                    const struct fetched *answer, int64_t wall_ms,
-                                   struct mirror_need *need,
-                                   struct partition_effects *fx) MUST_CHECK;
+                                   struct mirror_need *need, struct partition_effects *fx);
 /* Rule 6. Call it if partition_mirrored() has taken `answer` and needs nothing. stable_offset is
  * the source's last stable offset in that answer; -1: not known. */
 void partition_mirror_stable(struct partition *p, const struct fetched *answer,
@@ -78,15 +77,15 @@ void partition_mirror_started(struct partition *p, struct mirror_position at, in
                               struct mirror_need *need);
 /* Lets an empty log begin at `offset`. */
 enum error_code partition_mirror_begin(struct partition *p, int64_t offset,
-                                       struct partition_effects *fx) MUST_CHECK;
+                                       struct partition_effects *fx);
 /* Notes that an empty log may miss tombstones and markers below `offset` (partition_purges.h). */
-enum error_code partition_mirror_purged(struct partition *p, int64_t offset) MUST_CHECK;
+enum error_code partition_mirror_purged(struct partition *p, int64_t offset);
 /* The high watermark, if every replica which may lead next has reached it. -1: that is not known,
  * because it may have jumped to a new start of the log, which the followers do not have yet. */
 int64_t partition_mirror_committed(const struct partition *p);
 /* Takes over the source's log start, as far as the high watermark and the failover point allow.
  * *behind: call it again when they have advanced. */
-enum error_code partition_mirror_take_start(struct partition *p, bool *behind) MUST_CHECK;
+enum error_code partition_mirror_take_start(struct partition *p, bool *behind);
 
 /* The mirror end of a promoted leader: where the source's records end, and their last leader epoch.
  * Returns false until that is committed. */
@@ -134,12 +133,11 @@ struct partition_mirror {
 
 bool partition_is_mirrored(const struct partition *p);
 /* Makes the cuts that the metadata orders. Every replica does, when a leader epoch begins. */
-enum error_code mirror_cut(struct partition *p, struct partition_effects *fx) MUST_CHECK;
+enum error_code mirror_cut(struct partition *p, struct partition_effects *fx);
 /* Call them before and after a leader has begun its epoch. They may be repeated after an error. */
-enum error_code mirror_before_leading(struct partition *p, struct partition_effects *fx) MUST_CHECK;
-enum error_code mirror_after_leading(struct partition *p, struct partition_effects *fx) MUST_CHECK;
-enum error_code mirror_check_append(const struct partition *p,
-                                    const struct batch_header *h) MUST_CHECK;
+enum error_code mirror_before_leading(struct partition *p, struct partition_effects *fx);
+enum error_code mirror_after_leading(struct partition *p, struct partition_effects *fx);
+enum error_code mirror_check_append(const struct partition *p, const struct batch_header *h);
 /* Rule 5: whether a batch is appended although log_check_producer() has returned `check`. */
 bool mirror_is_other_producer(struct partition *p, const struct batch_header *h,
                               enum log_producer_check check, int64_t duplicate_offset);

@@ -37,12 +37,12 @@ bool purges_begin_copy(const struct partition *p, const struct fetched *answer,
 /* Rules 1 and 3. Call it before partition_fetched(), with the leader's purges when it answered. If
  * fx->cut is set afterwards, drop the answer. */
 enum error_code purges_follow(struct partition *p, const struct fetched *answer,
-                              struct log_purges purges, struct partition_effects *fx) MUST_CHECK;
+                              struct log_purges purges, struct partition_effects *fx);
 /* Rule 1 for a follower that `answer` has just truncated. If that waited for the next records, the
  * follower might be in the ISR by then. */
 enum error_code purges_after_cut(struct partition *p, const struct fetched *answer,
-                                 struct partition_effects *fx) MUST_CHECK;
+                                 struct partition_effects *fx);
 /* Stores another offset, and waits for the disk. */
-enum error_code purges_store(struct partition *p, int64_t end_offset) MUST_CHECK;
+enum error_code purges_store(struct partition *p, int64_t end_offset);
 /* For partition.c. After an unclean election, the log may be a copy that was not finished. */
-enum error_code purges_lead(struct partition *p) MUST_CHECK;
+enum error_code purges_lead(struct partition *p);

@@ -111,14 +111,14 @@ struct share_acks {
 };
 
 /* Checks what needs no state. Returns ERR_NONE or ERR_INVALID_REQUEST. */
-enum error_code share_acks_check(const struct share_acks *acks, const char **reason) MUST_CHECK;
+enum error_code share_acks_check(const struct share_acks *acks, const char **reason);
 /* Applies all acknowledgements, which were checked, or none. Offsets below the start are passed
  * over. If there are no others, a renewal fails, so that its member learns of the lost lock. The
  * member may be answered once share_last_number() is stored.
  *   ERR_INVALID_REQUEST       an offset was never handed out
  *   ERR_INVALID_RECORD_STATE  the member does not hold a record, or may not renew */
 enum error_code share_acknowledge(struct share_partition *sp, const struct share_acks *acks,
-                                  struct share_time time, const char **reason) MUST_CHECK;
+                                  struct share_time time, const char **reason);
 
 /* Releases all that the member holds. If it has closed its session itself, there is no backoff. */
 void share_release_all(struct share_partition *sp, uint64_t holder, bool clean,

@@ -14,4 +14,4 @@ bool share_trim_pays(const struct share_take *t);
 
 /* `batches` are the take's bytes. Appends what is left of them to `out`. Returns false, and appends
  * nothing, if they should go out as they are: a damaged batch must not get a new checksum. */
-bool share_trim(const struct share_take *t, struct slice batches, struct buffer *out) MUST_CHECK;
+[[nodiscard]] bool share_trim(const struct share_take *t, struct slice batches, struct buffer *out);

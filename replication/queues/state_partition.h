@@ -33,8 +33,8 @@ void state_partition_deinit(struct state_partition *h);
 
 /* Takes the log's next batch. `own`: this state partition has built its snapshots, so they are not
  * read. Returns -EBADMSG if a record is not understood. The others count. */
-int state_partition_see(struct state_partition *h, struct slice batch,
-                        const struct batch_header *header, bool own) MUST_CHECK;
+[[nodiscard]] int state_partition_see(struct state_partition *h, struct slice batch,
+                                      const struct batch_header *header, bool own);
 
 /* Begins the next batch with the snapshots that are due. */
 void state_partition_snapshots(const struct state_partition *h, int64_t now_ms,
@@ -47,8 +47,7 @@ int64_t state_partition_cut(struct state_partition *h);
  * is committed. A claim gets a snapshot in `state`.
  *   ERR_FENCED_STATE_EPOCH  there is a newer claim, or the log has lost earlier updates */
 enum error_code state_answer(const struct state_partition *h, struct slice key,
-                             const struct state_value *asked, int64_t offset,
-                             struct buffer *state) MUST_CHECK;
+                             const struct state_value *asked, int64_t offset, struct buffer *state);
 
 /* Forgets the states that keeps() does not want. The next cuts delete their records. */
 void state_partition_sweep(struct state_partition *h,

@@ -23,7 +23,7 @@ struct state_key {
 
 void state_key_encode(struct buffer *out, const struct state_key *key);
 /* 0 or -EBADMSG. The group points into `bytes`. */
-int state_key_decode(struct slice bytes, struct state_key *out) MUST_CHECK;
+[[nodiscard]] int state_key_decode(struct slice bytes, struct state_key *out);
 
 /* The leader epoch of the highest offset that a state knows, and where that epoch began. By it a
  * later leader finds out whether its log has the same records. */
@@ -50,7 +50,7 @@ struct state_value {
 
 void state_value_encode(struct buffer *out, const struct state_value *value);
 /* 0 or -EBADMSG. It checks the updates, too. They point into `bytes`. */
-int state_value_decode(struct slice bytes, struct state_value *out) MUST_CHECK;
+[[nodiscard]] int state_value_decode(struct slice bytes, struct state_value *out);
 
 void state_update_encode(struct buffer *out, const struct share_update *update);
 /* Encodes a whole state as one update. */

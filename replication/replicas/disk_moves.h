@@ -39,4 +39,4 @@ int moves_take_wanted_dir(struct replicas *rs, struct uuid topic_id, int32_t ind
 void move_free(struct move *move);
 /* Calls replica_retire_folder() for what a removed replica has in other log folders because of
  * moves. The replica's lock is held. 0 or -errno. */
-int moves_retire(struct replica_entry *e) MUST_CHECK;
+[[nodiscard]] int moves_retire(struct replica_entry *e);

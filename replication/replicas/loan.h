@@ -47,7 +47,7 @@ void loan_take(struct replica_entry *e);
 void loan_end(struct replica_entry *e);
 /* LOAN_ALONE, for a call that may truncate the log. On a network thread, which makes only the calls
  * that do not, it borrows nothing and returns false. */
-bool loan_begin_cut(struct replica_entry *e) MUST_CHECK;
+[[nodiscard]] bool loan_begin_cut(struct replica_entry *e);
 
 /* Whether the partition is missing only because its borrower waits. */
 bool loan_hides(const struct replica_entry *e);

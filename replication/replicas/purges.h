@@ -10,4 +10,4 @@ bool replica_may_be_cut(struct replica *r, const struct fetched *answer, struct 
 struct slice replica_records_to_cut(struct replica *r, struct slice records);
 /* Call it before replica_fetched(). Drop the answer after an error, or if *emptied is set. */
 enum error_code replica_follow_purges(struct replica *r, const struct fetched *answer,
-                                      struct log_purges purges, bool *emptied) MUST_CHECK;
+                                      struct log_purges purges, bool *emptied);

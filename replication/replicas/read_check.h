@@ -18,6 +18,6 @@
  * repaired. If nothing is left, the range is released and the result is ERR_KAFKA_STORAGE_ERROR. If
  * the log was truncated meanwhile, a bad batch is no damage: the range ends before it, and may be
  * empty. Any thread. */
-enum error_code read_check(struct replica *r, struct log_read *read) MUST_CHECK;
+enum error_code read_check(struct replica *r, struct log_read *read);
 /* The same, but it may stop after `bytes`. read->unchecked_size tells what is left. */
-enum error_code read_check_part(struct replica *r, struct log_read *read, int64_t bytes) MUST_CHECK;
+enum error_code read_check_part(struct replica *r, struct log_read *read, int64_t bytes);

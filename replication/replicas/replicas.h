@@ -94,8 +94,8 @@ struct folder_owner {
     int32_t node_id;     /* -1: not in the file */
     char cluster_id[64]; /* "": not in the file */
 };
-int replicas_folder_owner(const struct fs *fs, const char *path,
-                          struct folder_owner *out) MUST_CHECK;
+[[nodiscard]] int replicas_folder_owner(const struct fs *fs, const char *path,
+                                        struct folder_owner *out);
 
 /* Whether a folder of this name, in a log folder, is deleted when the replicas are loaded. */
 bool replicas_deletes_folder(const char *name);
@@ -103,17 +103,17 @@ bool replicas_deletes_folder(const char *name);
 /* Lists what is in the log folders, which takes only a moment. There are no replicas until
  * replicas_load(). Returns ERR_KAFKA_STORAGE_ERROR only when no log folder is usable. */
 enum error_code replicas_open(const struct replicas_options *options, const struct fs *fs,
-                              struct replicas **replicas) MUST_CHECK;
+                              struct replicas **replicas);
 /* Opens and recovers every partition folder that was found, several at a time in each log folder.
  * Call it once. All replicas appear in the table together at the end. After a crash this takes
  * long. Other threads may look for replicas meanwhile and find none, but they must not call
  * replicas_apply() or any function below it before the end. Returns false when
  * replicas_cancel_load() ended it. Then only replicas_close() may follow. */
-bool replicas_load(struct replicas *rs) MUST_CHECK;
+[[nodiscard]] bool replicas_load(struct replicas *rs);
 /* Adds the logs of a folder that had no room at the start, and has been loaded since.
  * callbacks.roles_due() asks for this. Only for the thread that calls replicas_apply(). After true,
  * the logs have to be compared with the metadata, as after replicas_load(). */
-bool replicas_add_late(struct replicas *rs) MUST_CHECK;
+[[nodiscard]] bool replicas_add_late(struct replicas *rs);
 void replicas_cancel_load(struct replicas *rs); /* any thread */
 bool replicas_loaded(const struct replicas *rs);
 int replicas_logs_left(const struct replicas *rs); /* partition folders that are not open yet */
@@ -150,7 +150,7 @@ void replicas_note_cluster(struct replicas *rs, struct slice cluster_id);
  *   other errors               the replica cannot take its role; after a full disk, it may later */
 enum error_code replicas_apply(struct replicas *rs, struct slice topic, struct uuid topic_id,
                                int32_t index, const struct partition_state *state,
-                               const struct partition_config *config) MUST_CHECK;
+                               const struct partition_config *config);
 /* Removes a replica. Its topic was deleted, or the metadata has given it to another broker. */
 void replicas_remove(struct replicas *rs, struct uuid topic_id, int32_t index);
 /* Takes the records that fetch_for_repair() asked for. Any thread. */
@@ -189,8 +189,7 @@ int replica_dir(const struct replica *r);
  * canceled. If the replica does not exist yet, it will be created in that folder. Any thread.
  *   ERR_REPLICA_NOT_AVAILABLE  the replica does not exist, or the logs are not loaded yet
  *   ERR_KAFKA_STORAGE_ERROR    the folder has failed, or the replica is offline */
-enum error_code replicas_move(struct replicas *rs, struct uuid topic_id, int32_t index,
-                              int dir) MUST_CHECK;
+enum error_code replicas_move(struct replicas *rs, struct uuid topic_id, int32_t index, int dir);
 /* The copy of a replica that is moving, for DescribeLogDirs. */
 struct replica_copy {
     int dir;
@@ -207,17 +206,17 @@ typedef enum error_code replica_check(void *arg, struct partition *p);
 enum error_code replica_append_checked(struct replica *r, uint8_t *batch, size_t size,
                                        const struct batch_header *header, int16_t acks,
                                        replica_check *check, void *arg,
-                                       struct partition_append_result *out) MUST_CHECK;
+                                       struct partition_append_result *out);
 enum error_code replica_follower_fetched(struct replicas *rs, struct replica *r,
-                                         const struct follower_fetch *fetch) MUST_CHECK;
+                                         const struct follower_fetch *fetch);
 /* Calls partition_delete_records(), and wakes the followers' waiting fetches. *log_start is the new
  * start of the log. It does not wait for the disk: WAIT_LOW_WATERMARK tells when the deletion is
  * durable on the ISR. */
 enum error_code replica_delete_records(struct replicas *rs, struct replica *r, int64_t offset,
-                                       int64_t *log_start) MUST_CHECK;
+                                       int64_t *log_start);
 /* *flush_pending is set when something is being flushed; callbacks.follower_flushed() follows. */
 enum error_code replica_fetched(struct replicas *rs, struct replica *r,
-                                const struct fetched *answer, bool *flush_pending) MUST_CHECK;
+                                const struct fetched *answer, bool *flush_pending);
 
 /*
  * A waiter is a request that waits for something to happen to a partition. struct waiter is

@@ -244,7 +244,7 @@ static inline struct log_dir *replica_log_dir(const struct replica_entry *e)
 
 /* roles.c. The part of replicas_apply() for a replica that exists. No lock is held. */
 enum error_code replica_take_role(struct replica_entry *e, const struct partition_state *state,
-                                  const struct partition_config *config) MUST_CHECK;
+                                  const struct partition_config *config);
 void replicas_roles_due(const struct replicas *rs);
 
 /* replica_view.c. The replica's lock is held. */
@@ -274,7 +274,7 @@ void replica_leave_log(struct replica_entry *e);
 bool replica_remove(struct replica_entry *e);
 /* Renames a folder of a removed replica to a unique name. The folder is deleted when nothing uses
  * the entry any more. The replica's lock is held. 0 or -errno. */
-int replica_retire_folder(struct replica_entry *e, const char *path) MUST_CHECK;
+[[nodiscard]] int replica_retire_folder(struct replica_entry *e, const char *path);
 /* Takes the replica offline because its log failed. The replica's lock is held. */
 void replica_offline(struct replica_entry *e, const char *reason);
 
@@ -292,9 +292,9 @@ void replica_folder(const struct replica_entry *e, char path[FS_PATH_MAX]);
 
 /* meta_properties.c. Reads the file, or creates it. -EINVAL: the folder belongs to another node; or
  * another -errno. */
-int meta_properties_load(struct replicas *rs, struct log_dir *dir) MUST_CHECK;
+[[nodiscard]] int meta_properties_load(struct replicas *rs, struct log_dir *dir);
 /* As journal_place.note(). Any thread. */
-int meta_properties_note_journal(struct log_dir *dir, int64_t id) MUST_CHECK;
+[[nodiscard]] int meta_properties_note_journal(struct log_dir *dir, int64_t id);
 
 /* loading.c. Lists the content of all log folders. *usable is false if none can be read. */
 struct loading *loading_new(struct replicas *rs, bool *usable);
@@ -303,7 +303,7 @@ void loading_free(struct loading *l);
  * canceled. */
 bool loading_run(struct loading *l);
 /* Replays the journal of a folder that awaits room, and opens its logs. Returns 0 or -errno. */
-int loading_late(struct log_dir *dir, struct loading **out) MUST_CHECK;
+[[nodiscard]] int loading_late(struct log_dir *dir, struct loading **out);
 /* Puts these logs into the table. The folder still counts as failed. */
 void loading_merge(struct loading *l);
 /* Warns once of a wanted replica that only the checkpoints knew. They also list one that was
@@ -313,8 +313,7 @@ void loading_tell_missing(struct replica_entry *e);
 int64_t loading_seconds_left(int64_t elapsed_ms, int done, int total);
 /* Opens or creates the log of an entry, and its partition. The log must have what e->checkpointed
  * says. Errors as for log_open(). After ERR_KAFKA_STORAGE_ERROR the state is unchanged. */
-enum error_code replica_open_log(struct replica_entry *e,
-                                 const struct partition_config *config) MUST_CHECK;
+enum error_code replica_open_log(struct replica_entry *e, const struct partition_config *config);
 
 /* Closes the log, which takes the replica offline. What the checkpoints say about it is kept. The
  * replica's lock is held. `to` is its next state, unless it is damaged. */
@@ -327,8 +326,7 @@ bool replica_may_recover(const struct replica_entry *e, const struct partition_s
 void replica_report_offsets(struct partition *p, struct log_report *out);
 /* Gives an offline replica a log again, as far as its state allows. The replica's lock is held. */
 enum error_code replica_recover(struct replica_entry *e, const struct partition_state *state,
-                                const struct partition_config *config)
-    HOLDS(e->base.lock) MUST_CHECK;
+                                const struct partition_config *config) HOLDS(e->base.lock);
 
 /* waiters.c. The replica's lock is held. */
 void waiters_wake(struct replica_entry *e, enum waiter_kind kind, enum error_code err);
@@ -402,7 +400,7 @@ void reserve_open(struct log_dir *dir);
 void reserve_give(struct replicas *rs, int dir);
 /* A write failed, maybe because the disk is full. Returns true if the reserve was freed now, so
  * that the write should be tried again. */
-bool reserve_help(struct replicas *rs, int dir) MUST_CHECK;
+[[nodiscard]] bool reserve_help(struct replicas *rs, int dir);
 /* Called periodically. Does reserve_help() if a preallocation has met a full disk, and
  * creates the reserve again if there is room. */
 void reserve_tick(struct log_dir *dir);
@@ -410,9 +408,9 @@ void reserve_tick(struct log_dir *dir);
 /* checkpoints.c */
 /* Reads the checkpoint files of a log folder. After an -errno, none of its logs may be opened,
  * because it is unknown how much of them was on disk. */
-int checkpoints_read(struct replicas *rs, struct log_dir *dir) MUST_CHECK;
+[[nodiscard]] int checkpoints_read(struct replicas *rs, struct log_dir *dir);
 /* The same, but the marker of a clean stop is left alone. */
-int checkpoints_peek(const struct fs *fs, struct log_dir *dir) MUST_CHECK;
+[[nodiscard]] int checkpoints_peek(const struct fs *fs, struct log_dir *dir);
 /* When one of the files was last written, or -errno. */
 int64_t checkpoint_written_ms(const struct fs *fs, const struct log_dir *dir,
                               enum checkpoint_file file);

@@ -25,8 +25,8 @@ void shelf_sort_out(struct replicas *rs,
 
 /* Describes a replica on the shelf. Returns the bytes of its records, or -errno if it is not there
  * as it was left. This reads the disk, and waits a while for a shelf_put(): -EAGAIN. */
-int64_t shelf_report(struct replicas *rs, struct uuid topic_id, int32_t index,
-                     struct log_report *out) MUST_CHECK;
+[[nodiscard]] int64_t shelf_report(struct replicas *rs, struct uuid topic_id, int32_t index,
+                                   struct log_report *out);
 /* Deletes a topic's replicas in one log folder now. Returns their bytes. -1: their records have
  * fewer than `bytes_min`, which is at least 1, and they stay. */
 int64_t shelf_give_up(struct replicas *rs, int dir, struct uuid topic_id, int64_t bytes_min);
@@ -48,4 +48,4 @@ bool shelf_await(struct replicas *rs, struct slice topic, struct uuid topic_id, 
 void shelf_offer(struct replicas *rs, struct slice topic, struct uuid topic_id, int32_t index);
 /* Gives that replica its folder, and what the checkpoints would say. 0 or -errno. Unless it is
  * *whole, it may lack records. Unless it is *clean, it needs a recovery. */
-int shelf_take(struct replica_entry *e, bool *whole, bool *clean) MUST_CHECK;
+[[nodiscard]] int shelf_take(struct replica_entry *e, bool *whole, bool *clean);

@@ -18,8 +18,8 @@ struct shelf_note {
 
 /* All return 0 or -errno. The note of a log without records is durable only after
  * shelf_note_sync(), and so is its folder. */
-int shelf_note_write(const struct fs *fs, const char *folder,
-                     const struct shelf_note *note) MUST_CHECK;
-int shelf_note_read(const struct fs *fs, const char *folder, struct shelf_note *note) MUST_CHECK;
+[[nodiscard]] int shelf_note_write(const struct fs *fs, const char *folder,
+                                   const struct shelf_note *note);
+[[nodiscard]] int shelf_note_read(const struct fs *fs, const char *folder, struct shelf_note *note);
 int shelf_note_sync(const struct fs *fs, const char *folder);
 int shelf_note_remove(const struct fs *fs, const char *folder);

@@ -21,7 +21,7 @@ struct writer *writer_new(struct log_dir *dir);
 /* Ends the thread when the waiting flushes are done. Later ones go to the flush threads. */
 void writer_stop(struct writer *w);
 /* Empties and removes the journal, when no flush runs any more. Returns false if it stays. */
-bool writer_close(struct writer *w) MUST_CHECK;
+[[nodiscard]] bool writer_close(struct writer *w);
 void writer_free(struct writer *w);
 
 /* Begins the journal if the folder had one. Call it when the folder is known to be this
@@ -37,12 +37,13 @@ enum writer_moment {
 
 /* Takes a flush with the caller's reference to the replica, if the journal pays for it. At its
  * turn, it may begin the journal. The replica's lock is held. */
-bool writer_take(struct writer *w, struct replica_entry *e, enum writer_moment moment) MUST_CHECK;
+[[nodiscard]] bool writer_take(struct writer *w, struct replica_entry *e,
+                               enum writer_moment moment);
 /* Prepares such a flush for the journal when it has begun, on the writer's thread. The replica's
  * lock is held. */
 void writer_offer(struct writer *w, struct log *log, struct log_flush *flush);
 /* log_flush_sync() for a flush thread. It also measures what that costs (costs.h). */
-int writer_sync_segments(struct writer *w, struct log *log, struct log_flush *flush) MUST_CHECK;
+[[nodiscard]] int writer_sync_segments(struct writer *w, struct log *log, struct log_flush *flush);
 /* Asks for a drain, because the journal keeps the files of deleted segments open. Any thread. */
 void writer_hurry(struct writer *w);
 /* Has all entries so far drained and erased, because a log was deleted. Any thread. */

@@ -35,4 +35,4 @@ struct repair {
 /* Returns how many bytes of `records` replace the damage: whole batches with good checksums. 0:
  * they do not fit. -EBADMSG: the leader's batches are damaged as well; or another -errno. The
  * segment is pinned. */
-int64_t repair_fit(struct segment *seg, const struct repair *repair) MUST_CHECK;
+[[nodiscard]] int64_t repair_fit(struct segment *seg, const struct repair *repair);

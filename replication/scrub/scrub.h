@@ -71,4 +71,4 @@ bool scrub_is_current(const struct log *log, const struct segment *seg,
 /* Checks the batches of [reading->position, end) in a pinned segment, about as many as fit into one
  * chunk. Returns 1 if there is more to read, 0 at the end, -EBADMSG if a batch is damaged, or
  * another -errno. Takes no lock. */
-int scrub_step(struct segment *seg, struct scrub_reading *reading, int64_t end) MUST_CHECK;
+[[nodiscard]] int scrub_step(struct segment *seg, struct scrub_reading *reading, int64_t end);

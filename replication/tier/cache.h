@@ -79,12 +79,12 @@ struct tier_ask {
 };
 
 /* Returns 0 with *piece, -EAGAIN while it is not there, or -EIO once for each failed load. */
-int tier_cache_find(struct tier_cache *cache, const struct tier_ask *ask,
-                    struct tier_piece **piece) MUST_CHECK;
+[[nodiscard]] int tier_cache_find(struct tier_cache *cache, const struct tier_ask *ask,
+                                  struct tier_piece **piece);
 /* used_up: a reader has reached its end, so it is the first to go. NULL is allowed. */
 void tier_piece_release(struct tier_piece *piece, bool used_up);
 /* The path of a chunk's file. If the file is removed, the chunk is loaded again. */
 void tier_piece_path(const struct tier_piece *piece, char path[FS_PATH_MAX]);
 /* Opens a chunk's file, which stays readable also after the chunk was dropped. */
-int tier_piece_open(const struct tier_piece *piece, const struct fs **fs,
-                    struct fs_file *file) MUST_CHECK;
+[[nodiscard]] int tier_piece_open(const struct tier_piece *piece, const struct fs **fs,
+                                  struct fs_file *file);

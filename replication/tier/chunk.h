@@ -6,11 +6,11 @@
 #include "replication/tier/cache.h"
 
 /* Like log_read(). The range has a file of its own. */
-int chunk_read(const struct tier_piece *piece, int64_t offset, const struct log_read_limits *limits,
-               struct log_read *out) MUST_CHECK;
+[[nodiscard]] int chunk_read(const struct tier_piece *piece, int64_t offset,
+                             const struct log_read_limits *limits, struct log_read *out);
 
 /* Checks that range, and the headers by which it was found. Takes no lock. */
-int chunk_check(const struct file_range *range) MUST_CHECK;
+[[nodiscard]] int chunk_check(const struct file_range *range);
 
 struct chunk_search {
     int64_t timestamp;
@@ -22,4 +22,4 @@ struct chunk_search {
 };
 
 /* Looks for the first record in [from, end_offset) with at least this timestamp. */
-int chunk_find_time(const struct tier_piece *piece, struct chunk_search *search) MUST_CHECK;
+[[nodiscard]] int chunk_find_time(const struct tier_piece *piece, struct chunk_search *search);

@@ -32,30 +32,30 @@ struct job {
 /* The partition while it is led here in the job's epoch, or with any_role; else NULL. The replica's
  * lock is held. */
 struct partition *job_partition(const struct job *job);
-int job_look(struct job *job) MUST_CHECK;
+[[nodiscard]] int job_look(struct job *job);
 /* Runs one call. An error is noted in the outcome. */
-int job_call(const struct tier_hands *hands, enum store_op op, struct store_call *call,
-             struct tier_outcome *outcome) MUST_CHECK;
+[[nodiscard]] int job_call(const struct tier_hands *hands, enum store_op op,
+                           struct store_call *call, struct tier_outcome *outcome);
 int job_store_error(const struct store_call *call, struct tier_outcome *outcome);
 /* *entries is valid until another page of the same level is read. */
-int job_page(struct job *job, const struct tier_entry *page, struct slice *entries) MUST_CHECK;
+[[nodiscard]] int job_page(struct job *job, const struct tier_entry *page, struct slice *entries);
 /* The first object that ends above `offset`. -ESTALE: there is none. After other errors, *object is
  * the page that could not be read. */
-int job_object(struct job *job, int64_t offset, struct tier_entry *object) MUST_CHECK;
+[[nodiscard]] int job_object(struct job *job, int64_t offset, struct tier_entry *object);
 /* The page can only be committed on the job's version. sweep.c relies on that. */
-int job_put_page(struct job *job, struct slice entries, struct tier_entry *page) MUST_CHECK;
+[[nodiscard]] int job_put_page(struct job *job, struct slice entries, struct tier_entry *page);
 void job_forget_pages(struct job *job);
 /* Marks an entry as written by this job. */
 void job_sign(const struct job *job, struct tier_entry *entry);
-int job_commit(struct job *job, const struct tier_index *index,
-               const struct partition_tier *next) MUST_CHECK;
+[[nodiscard]] int job_commit(struct job *job, const struct tier_index *index,
+                             const struct partition_tier *next);
 /* Commits more objects, on the head as it is now. `end_offset` may lie after a hole. */
-int job_append(struct job *job, struct slice entries, int64_t end_offset) MUST_CHECK;
+[[nodiscard]] int job_append(struct job *job, struct slice entries, int64_t end_offset);
 
 /* upload.c */
 bool upload_is_due(struct tier_work *work, struct partition *p, const struct tier_options *options,
                    int64_t now_ms);
-int upload_run(struct job *job) MUST_CHECK;
+[[nodiscard]] int upload_run(struct job *job);
 
 /* read_back.c */
 #define READ_BACK_OBJECTS 8
@@ -64,43 +64,43 @@ struct read_back_check {
     int count;         /* becomes the number of those before the first bad one */
     int64_t from, end; /* the chunks with these offsets are read, besides all footers */
 };
-int read_back_check_objects(struct job *job, struct read_back_check *check) MUST_CHECK;
+[[nodiscard]] int read_back_check_objects(struct job *job, struct read_back_check *check);
 /* Notes that the footers of this range, which the head names, were read. */
 void read_back_seen(struct job *job, int64_t from, int64_t end);
 bool read_back_is_due(struct tier_work *work, struct partition *p,
                       const struct tier_options *options, int64_t now_ms);
-int read_back_run(struct job *job) MUST_CHECK;
+[[nodiscard]] int read_back_run(struct job *job);
 
 /* upload_again.c. -ENODATA: this replica cannot do it. */
-int upload_again(struct job *job, const struct tier_entry *lost) MUST_CHECK;
+[[nodiscard]] int upload_again(struct job *job, const struct tier_entry *lost);
 
 /* leave.c. 1: it has committed. */
-int leave_run(struct job *job) MUST_CHECK;
+[[nodiscard]] int leave_run(struct job *job);
 
 /* first_copy.c */
 void first_copy_begin(struct job *job, struct tier_compaction *compaction);
 bool first_copy_is_broken(const struct partition *p);
-int first_copy_mend(struct job *job) MUST_CHECK; /* 1: it has committed; 0: nothing was broken */
+[[nodiscard]] int first_copy_mend(struct job *job); /* 1: it has committed; 0: nothing was broken */
 
 /* compact.c. compact_is_due() also drops a round that cannot go on. */
 bool compact_is_due(struct tier_work *work, const struct partition *p,
                     const struct tier_options *options, int64_t now_ms);
-int compact_run(struct job *job) MUST_CHECK;
+[[nodiscard]] int compact_run(struct job *job);
 void compact_drop(struct tier_work *work);
 
 /* saved.c. The entry of a saved head has `gone_version` as its bytes. */
 struct tier_entry saved_encode(const struct job *job, int64_t gone_version, struct buffer *bytes);
-int saved_put(struct job *job, const struct tier_entry *saved, struct slice bytes) MUST_CHECK;
+[[nodiscard]] int saved_put(struct job *job, const struct tier_entry *saved, struct slice bytes);
 bool saved_key_parse(const struct job *job, const char *key, struct tier_entry *out);
-int saved_take(struct job *job) MUST_CHECK; /* 1: it has committed; 0: there is none to take */
+[[nodiscard]] int saved_take(struct job *job); /* 1: it has committed; 0: there is none to take */
 
 /* adopt.c: the head ends below the local start. */
-int adopt_run(struct job *job, int64_t local_start, int64_t high_watermark) MUST_CHECK;
+[[nodiscard]] int adopt_run(struct job *job, int64_t local_start, int64_t high_watermark);
 /* expire.c */
-int expire_run(struct job *job) MUST_CHECK;
+[[nodiscard]] int expire_run(struct job *job);
 /* The end of the first object that these limits keep; INT64_MAX: they keep none. */
-int expire_first_kept(struct job *job, struct log_limits limits, int64_t *end_offset) MUST_CHECK;
+[[nodiscard]] int expire_first_kept(struct job *job, struct log_limits limits, int64_t *end_offset);
 /* sweep.c */
 void sweep_note_past(struct tier_work *work, const struct partition *p,
                      const struct tier_options *options, int64_t now_ms);
-int sweep_run(struct job *job, struct tier_floor floor, bool orphans_too) MUST_CHECK;
+[[nodiscard]] int sweep_run(struct job *job, struct tier_floor floor, bool orphans_too);

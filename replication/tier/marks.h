@@ -11,14 +11,17 @@
 
 #include "replication/tier/job.h"
 
-int tier_mark_store(const struct tier_hands *hands, const struct tier_options *options,
-                    struct slice id, struct tier_outcome *outcome) MUST_CHECK;
+[[nodiscard]] int tier_mark_store(const struct tier_hands *hands,
+                                  const struct tier_options *options, struct slice id,
+                                  struct tier_outcome *outcome);
 /* -ENOENT: it is another store. */
-int tier_check_store(const struct tier_hands *hands, const struct tier_options *options,
-                     struct slice id, struct tier_outcome *outcome) MUST_CHECK;
+[[nodiscard]] int tier_check_store(const struct tier_hands *hands,
+                                   const struct tier_options *options, struct slice id,
+                                   struct tier_outcome *outcome);
 /* Call it before this generation deletes anything. */
-int tier_mark_generation(const struct tier_hands *hands, const struct tier_options *options,
-                         struct tier_outcome *outcome) MUST_CHECK;
+[[nodiscard]] int tier_mark_generation(const struct tier_hands *hands,
+                                       const struct tier_options *options,
+                                       struct tier_outcome *outcome);
 
 /* A broker counts, first in the metadata and then in the store. If the store has a higher number,
  * the nodes' folders were copied, and the copy has the same generation. Each of the two would take
@@ -31,12 +34,12 @@ struct tier_count {
     int (*commit)(void *arg, int64_t number);
     void *arg;
 };
-int tier_count(const struct tier_hands *hands, const struct tier_options *options,
-               struct tier_count *count, struct tier_outcome *outcome) MUST_CHECK;
+[[nodiscard]] int tier_count(const struct tier_hands *hands, const struct tier_options *options,
+                             struct tier_count *count, struct tier_outcome *outcome);
 
 /* Deletes the call's keys. -EPERM: there is a later generation, which may need them. */
-int tier_delete(const struct tier_hands *hands, const struct tier_options *options,
-                struct store_call *call, struct tier_outcome *outcome) MUST_CHECK;
+[[nodiscard]] int tier_delete(const struct tier_hands *hands, const struct tier_options *options,
+                              struct store_call *call, struct tier_outcome *outcome);
 
 /* Deletes the objects of the topics for which is_deleted() says so. *found is their number. */
 struct tier_topics {
@@ -44,9 +47,10 @@ struct tier_topics {
     void *arg;
     int found;
 };
-int tier_sweep_topics(const struct tier_hands *hands, const struct tier_options *options,
-                      struct tier_topics *topics, struct tier_outcome *outcome) MUST_CHECK;
+[[nodiscard]] int tier_sweep_topics(const struct tier_hands *hands,
+                                    const struct tier_options *options, struct tier_topics *topics,
+                                    struct tier_outcome *outcome);
 
 /* Tries all four calls, and a range, on an object of its own. A refused deletion is only logged. */
-int tier_probe(const struct tier_hands *hands, const struct tier_options *options, struct slice id,
-               struct tier_outcome *outcome) MUST_CHECK;
+[[nodiscard]] int tier_probe(const struct tier_hands *hands, const struct tier_options *options,
+                             struct slice id, struct tier_outcome *outcome);

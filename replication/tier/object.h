@@ -16,5 +16,5 @@ struct object {
 };
 
 /* `o` is all zero. It has no ranges afterwards if the log has no batch below `end`. */
-int object_make(struct job *job, struct object *o, int64_t from, int64_t end) MUST_CHECK;
+[[nodiscard]] int object_make(struct job *job, struct object *o, int64_t from, int64_t end);
 void object_deinit(struct object *o);

@@ -28,7 +28,7 @@ struct tier_wish {
 
 /* Call it when partition_read() gave ERR_OFFSET_MOVED_TO_TIERED_STORAGE, with the same `out`. */
 enum error_code tier_read(const struct tier_reader *reader, struct partition *p,
-                          const struct tier_wish *wish, struct partition_read *out) MUST_CHECK;
+                          const struct tier_wish *wish, struct partition_read *out);
 
 struct tier_offset {
     int64_t offset, timestamp; /* -1: there is no such record */
@@ -39,9 +39,9 @@ struct tier_offset {
 /* Like partition_list_offset(). -5 is the last offset in the store, -6 the one after it. */
 enum error_code tier_list_offset(const struct tier_reader *reader, struct partition *p,
                                  int64_t timestamp, enum partition_read_upto upto,
-                                 struct tier_offset *out) MUST_CHECK;
+                                 struct tier_offset *out);
 /* Like partition_epoch_end(). */
 enum error_code tier_end_of_epoch(struct partition *p, int32_t asked, int32_t *epoch,
-                                  int64_t *end_offset) MUST_CHECK;
+                                  int64_t *end_offset);
 /* Like log_time_at(). For a record in the store it is the newest time of its object. */
 int64_t tier_time_at(const struct tier_reader *reader, struct partition *p, int64_t offset);

@@ -69,11 +69,12 @@ bool restore_piece_covers(const struct restore_object *tail, const struct piece 
 int64_t restore_points_floor(const struct restore_objects *all, const struct restore_object *point);
 
 /* These wait for the store. They return 0, or -errno with the reason in the outcome. */
-int restore_points_list(const struct tier_hands *hands, const char *prefix,
-                        struct restore_objects *out, struct tier_outcome *outcome) MUST_CHECK;
-int restore_points_put(const struct tier_hands *hands, const char *prefix,
-                       const struct restore_object *o, const struct store_part parts[2],
-                       struct tier_outcome *outcome) MUST_CHECK;
+[[nodiscard]] int restore_points_list(const struct tier_hands *hands, const char *prefix,
+                                      struct restore_objects *out, struct tier_outcome *outcome);
+[[nodiscard]] int restore_points_put(const struct tier_hands *hands, const char *prefix,
+                                     const struct restore_object *o,
+                                     const struct store_part parts[2],
+                                     struct tier_outcome *outcome);
 
 /* Shows the pieces of a generation's tails from an index on. A tail that is gone is left out. So is
  * a damaged one, and the result is -EBADMSG then. */
@@ -82,6 +83,7 @@ struct piece_reader {
     void (*each)(void *arg, const struct restore_object *tail, const struct piece *piece);
     void *arg;
 };
-int restore_points_read_pieces(const struct tier_hands *hands, const char *prefix,
-                               const struct restore_objects *all, const struct piece_reader *reader,
-                               struct tier_outcome *outcome) MUST_CHECK;
+[[nodiscard]] int restore_points_read_pieces(const struct tier_hands *hands, const char *prefix,
+                                             const struct restore_objects *all,
+                                             const struct piece_reader *reader,
+                                             struct tier_outcome *outcome);

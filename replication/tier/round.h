@@ -41,9 +41,9 @@ struct object_reader {
 };
 
 /* Returns 0, the first other result of `each`, or -errno. */
-int compact_read_object(struct job *job, const struct tier_entry *object,
-                        struct object_reader *reader) MUST_CHECK;
+[[nodiscard]] int compact_read_object(struct job *job, const struct tier_entry *object,
+                                      struct object_reader *reader);
 bool compact_has_read_enough(const struct job *job, const struct object_reader *reader);
 
 /* rewrite.c: passes the next objects through the filter, and commits one in their place. */
-int rewrite_step(struct job *job, struct tier_round *round, int64_t *moved_bytes) MUST_CHECK;
+[[nodiscard]] int rewrite_step(struct job *job, struct tier_round *round, int64_t *moved_bytes);

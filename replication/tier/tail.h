@@ -29,11 +29,11 @@ struct tails {
  * leaders. `file` is an empty file, which the caller closes. */
 void tails_begin(struct tails *t, const struct restore_object *object, struct fs_file file);
 /* Adds a piece if the replica leads in this epoch, and can be read. 0, or -errno of the file. */
-int tails_add(struct tails *t, const struct tier_hands *hands, struct replica *r,
-              int32_t leader_epoch) MUST_CHECK;
+[[nodiscard]] int tails_add(struct tails *t, const struct tier_hands *hands, struct replica *r,
+                            int32_t leader_epoch);
 /* Uploads the tail if it has news. After an error, the next one has its records again. */
-int tails_send(struct tails *t, const struct tier_hands *hands, const char *prefix,
-               struct tier_outcome *outcome) MUST_CHECK;
+[[nodiscard]] int tails_send(struct tails *t, const struct tier_hands *hands, const char *prefix,
+                             struct tier_outcome *outcome);
 /* Whether the store still has all that the next tail builds on. */
 bool tails_are_listed(const struct tails *t, const struct restore_objects *all);
 /* Afterwards they are as at first. */

@@ -30,5 +30,5 @@ typedef int walk_visit(void *arg, struct slice batch, const struct batch_header 
  *   ERR_REPLICA_NOT_AVAILABLE       there is no file descriptor now
  *   ERR_KAFKA_STORAGE_ERROR         the replica is offline */
 enum error_code walk_step(struct walk *w, struct replica *r, int64_t to, walk_visit *visit,
-                          void *arg) MUST_CHECK;
+                          void *arg);
 void walk_deinit(struct walk *w);

@@ -22,8 +22,8 @@ struct spot *spots_for(struct call *c, const struct image_topic *topic, int32_t 
                        size_t *count);
 int32_t spot_leader(const struct spot *p);
 /* Returns call_ok(). */
-bool spots_locate(struct call *c, struct spot *spots, size_t count,
-                  struct position position) MUST_CHECK;
+[[nodiscard]] bool spots_locate(struct call *c, struct spot *spots, size_t count,
+                                struct position position);
 /* Sends the batch, empties the builder, and returns the offset. The batch is not sent again after
  * an error, because that could write it twice. */
 int64_t spot_send(struct call *c, const struct spot *to, struct batch_builder *builder);

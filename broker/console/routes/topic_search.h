@@ -23,7 +23,7 @@ struct topic_search {
 
 /* Reads the call's topic, partition and filters. Returns call_ok(); only then the search has to be
  * stopped. From the newest record it goes backwards, from all other positions forwards. */
-bool topic_search_start(struct topic_search *h, struct call *c, struct position from) MUST_CHECK;
+[[nodiscard]] bool topic_search_start(struct topic_search *h, struct call *c, struct position from);
 void topic_search_stop(struct topic_search *h);
 /* Searches until `limit` hits are certain, or a bound is reached. Returns what stopped it: "limit",
  * "end", "time" or "bytes". */
@@ -31,7 +31,7 @@ const char *topic_search_run(struct topic_search *h, int32_t limit, int64_t time
 /* Forgets the hits, so that the search goes on after them. With `follow`, records and partitions
  * that are new since the start are searched, too. Returns false if all was read, or if the call has
  * failed. Without `follow`, the call fails if a partition cannot be read for some time. */
-bool topic_search_again(struct topic_search *h, bool follow) MUST_CHECK;
+[[nodiscard]] bool topic_search_again(struct topic_search *h, bool follow);
 
 /* The cursor has the position of each partition. */
 void topic_search_cursor_put(const struct topic_search *h, struct buffer *b);

@@ -12,17 +12,18 @@
 struct principal_rules;
 
 /* Returns NULL if a rule is not valid. `text` may be NULL: the subject is the name. */
-struct principal_rules *principal_rules_new(const char *text) MUST_CHECK;
+[[nodiscard]] struct principal_rules *principal_rules_new(const char *text);
 void principal_rules_free(struct principal_rules *rules); /* NULL is allowed */
 /* Appends the name for this subject. Returns false if no rule matches: such a client must not be
  * let in. May run on several threads at once. */
-bool principal_rules_apply(const struct principal_rules *rules, struct slice subject,
-                           struct buffer *name) MUST_CHECK;
+[[nodiscard]] bool principal_rules_apply(const struct principal_rules *rules, struct slice subject,
+                                         struct buffer *name);
 
 /* The same for sasl.kerberos.principal.to.local.rules: DEFAULT, or
  * RULE:[parts:format](filter)s/pattern/replacement/g/L, where all after the brackets is
  * optional. */
-struct principal_rules *principal_rules_new_kerberos(const char *text) MUST_CHECK;
+[[nodiscard]] struct principal_rules *principal_rules_new_kerberos(const char *text);
 /* DEFAULT is for principals of `realm`. As in Kafka, a name may not keep a slash or an @. */
-bool principal_rules_apply_kerberos(const struct principal_rules *rules, const char *realm,
-                                    struct slice principal, struct buffer *name) MUST_CHECK;
+[[nodiscard]] bool principal_rules_apply_kerberos(const struct principal_rules *rules,
+                                                  const char *realm, struct slice principal,
+                                                  struct buffer *name);

@@ -26,14 +26,14 @@ bool folders_are_same(const char *a, const char *b);
 
 /* Frees and removes folders that are named a second time. Returns -EINVAL after logging the reason
  * if one folder lies in another one under a name that would be deleted there. */
-int folders_tell_apart(char **dirs, int *count) MUST_CHECK;
+[[nodiscard]] int folders_tell_apart(char **dirs, int *count);
 
 /* Checks that all log folders belong to this node and to one cluster. If the configuration names a
  * cluster, it must be that one. Returns -EINVAL after logging the reason. cluster_id is set to the
  * cluster of the folders, or "" if all are new. A folder that cannot be read is skipped. */
-int folders_check(const struct config *c, char *const *dirs, int count,
-                  char cluster_id[64]) MUST_CHECK;
+[[nodiscard]] int folders_check(const struct config *c, char *const *dirs, int count,
+                                char cluster_id[64]);
 
 /* Checks that restored logs come from the same restore as the metadata. Returns -EINVAL after
  * logging the reason. It waits for the disks. */
-int folders_check_origin(const struct config *c, const struct image *img) MUST_CHECK;
+[[nodiscard]] int folders_check_origin(const struct config *c, const struct image *img);

@@ -45,4 +45,4 @@ void link_forward(struct link *l, int64_t sequence, struct slice batch);
 /* Asks for a controlled shutdown. Returns true once the controller has agreed. Returns false if
  * timeout_ms passed, or if no controller answered for a while. It must not be called on a NET
  * thread. */
-bool link_controlled_shutdown(struct link *l, int64_t timeout_ms) MUST_CHECK;
+[[nodiscard]] bool link_controlled_shutdown(struct link *l, int64_t timeout_ms);

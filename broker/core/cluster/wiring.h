@@ -27,7 +27,7 @@ struct wiring_parts {
 };
 
 /* Returns 0 or -errno. */
-int wiring_start(const struct wiring_parts *parts, struct wiring **wiring) MUST_CHECK;
+[[nodiscard]] int wiring_start(const struct wiring_parts *parts, struct wiring **wiring);
 void wiring_stop(struct wiring *w); /* `w` may be NULL */
 
 /* The logs are loaded. From now on images are applied. */

@@ -17,4 +17,4 @@ struct client_match {
 bool client_match_next(struct slice *rest, struct client_match *out);
 
 /* Returns INVALID_CONFIG and says what is wrong, if a pair could not match any client. */
-enum error_code client_match_check(struct slice match, char reason[200]) MUST_CHECK;
+enum error_code client_match_check(struct slice match, char reason[200]);

@@ -83,16 +83,16 @@ void config_init(struct config *c);
 void config_deinit(struct config *c);
 
 /* Each returns 0, or -EINVAL after logging what is wrong and what would be right. */
-int config_read_file(struct config *c, const char *path) MUST_CHECK;
-int config_read_environment(struct config *c, char **environment) MUST_CHECK;
-int config_set(struct config *c, const char *assignment) MUST_CHECK; /* "key=value" */
+[[nodiscard]] int config_read_file(struct config *c, const char *path);
+[[nodiscard]] int config_read_environment(struct config *c, char **environment);
+[[nodiscard]] int config_set(struct config *c, const char *assignment); /* "key=value" */
 /* Checks each setting that was gathered, and gives the keys their values. */
-int config_apply(struct config *c) MUST_CHECK;
+[[nodiscard]] int config_apply(struct config *c);
 /* Does the same, and checks what several settings say together. */
-int config_check(struct config *c) MUST_CHECK;
+[[nodiscard]] int config_check(struct config *c);
 /* Logs that the value of this key is wrong, where it stands, and what would be right. Returns
  * -EINVAL. */
-int config_refuse(const struct config *c, enum config_key key, const char *right) MUST_CHECK;
+[[nodiscard]] int config_refuse(const struct config *c, enum config_key key, const char *right);
 
 /* People say "never" with the largest number, which cannot be added to a clock. So a time counts as
  * a hundred years at most. */
@@ -119,8 +119,8 @@ static inline const char *config_text(const struct config *c, enum config_key ke
 const char *config_listener_text(const struct config *c, const char *listener, enum config_key key);
 /* The same, but config providers are asked again, which may read files. The caller frees *text.
  * Returns NULL, or why there is no value. */
-const char *config_listener_text_now(const struct config *c, const char *listener,
-                                     enum config_key key, char **text) MUST_CHECK;
+[[nodiscard]] const char *config_listener_text_now(const struct config *c, const char *listener,
+                                                   enum config_key key, char **text);
 /* The listener that other brokers use. Call it after config_check(). */
 const struct listener_address *config_inter_broker(const struct config *c);
 /* Returns the value for one SASL mechanism of a listener, or else the listener's. */
@@ -137,9 +137,9 @@ bool config_is_secret(enum config_key key);
 /* Makes the path of the quorum's folder. It is in metadata.log.dir, or else in the first of
  * log.dirs that has one, so that a new disk may come first. In a new node it is in the first of
  * them. Returns 0 or -ENAMETOOLONG. */
-int config_quorum_dir(const struct config *c, char *path, size_t size) MUST_CHECK;
+[[nodiscard]] int config_quorum_dir(const struct config *c, char *path, size_t size);
 /* Parses a number for this key. Returns -EINVAL if it is not a number or is out of range. */
-int config_parse_number(enum config_key key, const char *text, int64_t *number) MUST_CHECK;
+[[nodiscard]] int config_parse_number(enum config_key key, const char *text, int64_t *number);
 
 /* The table of keys, for DescribeConfigs. The value is written to `text`. */
 const char *config_name(enum config_key key);

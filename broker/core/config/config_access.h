@@ -4,7 +4,7 @@
 #include "broker/core/config/config.h"
 
 /* A part of config_check(). */
-int config_check_access(const struct config *c) MUST_CHECK;
+[[nodiscard]] int config_check_access(const struct config *c);
 /* Logs one warning if other machines can use a listener without saying who they are. */
 void config_warn_if_open(const struct config *c);
 /* Logs the quorum's listener if config_check() has chosen it, because `listeners` names none. */

@@ -9,15 +9,14 @@
  * them, so a number outside of its limits is a warning, and the nearest limit counts. */
 bool config_was_ignored(enum config_key key);
 /* A part of config_check(). */
-int config_check_groups(const struct config *c) MUST_CHECK;
+[[nodiscard]] int config_check_groups(const struct config *c);
 /* False if `key` is such a default, and the value is outside of its limits. */
 bool config_group_default_fits(const struct config *c, enum config_key key, int64_t value);
 struct alter_resource;
 /* Checks a change of a group's settings against this broker's limits, and against each other. Their
  * format is checked elsewhere. */
 enum error_code config_check_group(const struct config *c, const struct image *img,
-                                   const struct alter_resource *change,
-                                   char reason[200]) MUST_CHECK;
+                                   const struct alter_resource *change, char reason[200]);
 
 /* The group's own value or else the broker's, within this broker's limits. The setting must exist
  * and be a number or a boolean (0, 1). */

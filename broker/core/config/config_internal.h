@@ -24,12 +24,12 @@ bool config_is_text(enum config_key key);
 
 /* Checks a value, and returns it in its usual form, which the caller frees: words in their usual
  * letter case, lists without blanks, whole numbers. Returns NULL if it is not allowed. */
-char *config_value_usual(const struct topic_config *rule, const char *value) MUST_CHECK;
+[[nodiscard]] char *config_value_usual(const struct topic_config *rule, const char *value);
 #define CONFIG_UNEXPECTED "a configuration value may not mean what you expect"
 /* For a value that only an earlier version allowed, this logs CONFIG_UNEXPECTED and returns
  * the value that counts instead, which the caller frees. Otherwise it returns NULL. */
-char *config_former_value(const struct config *c, const struct config_given *g,
-                          const struct config_name *name) MUST_CHECK;
+[[nodiscard]] char *config_former_value(const struct config *c, const struct config_given *g,
+                                        const struct config_name *name);
 /* Released versions ignored these keys, so no value is refused. */
 bool config_takes_anything(enum config_key key);
 /* Writes what would be allowed. */
@@ -53,8 +53,8 @@ const struct config_given *config_given_for(const struct config *c, enum config_
                                             int64_t *unit);
 
 /* The same as config_refuse(), for one that was given. A secret's value is not shown. */
-int config_refuse_given(const struct config_given *g, bool secret, const char *right) MUST_CHECK;
+[[nodiscard]] int config_refuse_given(const struct config_given *g, bool secret, const char *right);
 
 /* Replaces ${env:HOST} and the like in all settings. Returns 0, or -EINVAL after logging why a
  * value is missing. */
-int config_fill_in(struct config *c) MUST_CHECK;
+[[nodiscard]] int config_fill_in(struct config *c);

@@ -10,8 +10,8 @@
 struct replicas;
 
 /* Checks the setting in the file. Returns 0, or -EINVAL after logging what is wrong. */
-int cordons_check(const struct config *c) MUST_CHECK;
+[[nodiscard]] int cordons_check(const struct config *c);
 /* Checks a change at run time. `everywhere` means a setting for the whole cluster, which is not
  * allowed. */
 enum error_code cordons_check_change(const struct replicas *replicas, bool everywhere,
-                                     struct slice value, char reason[200]) MUST_CHECK;
+                                     struct slice value, char reason[200]);

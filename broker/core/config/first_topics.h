@@ -22,4 +22,4 @@ struct first_topic {
 
 /* Reads the next NAME:PARTITIONS:REPLICAS:POLICY and takes it off the list. All but the name may be
  * left out. Returns 1, 0 at the end, or -EINVAL. */
-int first_topic_next(struct slice *list, struct first_topic *out) MUST_CHECK;
+[[nodiscard]] int first_topic_next(struct slice *list, struct first_topic *out);

@@ -13,5 +13,5 @@ struct providers {
 bool config_is_provider(const char *name);
 /* Appends `text` with ${env:HOST} and the like replaced. *variable is the last one that was looked
  * up, or null if there is none. Returns NULL, or why that variable has no value. */
-const char *providers_fill_in(const struct providers *p, const char *text, struct buffer *out,
-                              struct slice *variable) MUST_CHECK;
+[[nodiscard]] const char *providers_fill_in(const struct providers *p, const char *text,
+                                            struct buffer *out, struct slice *variable);

@@ -78,7 +78,7 @@ void groups_kind_request(struct groups *gs, struct request *req, const struct ki
  * group of another kind or none, that is ERR_GROUP_ID_NOT_FOUND, and *message says which, in the
  * arena. */
 enum error_code groups_kind_look(struct groups *gs, const struct kind_request *r,
-                                 struct arena *arena, struct slice *message) MUST_CHECK;
+                                 struct arena *arena, struct slice *message);
 
 /* --- For groups*.c --- */
 

@@ -142,7 +142,7 @@ struct consumer_view groups_describe_consumer(struct groups *gs, struct slice id
 struct group_view groups_describe(struct groups *gs, struct slice id, struct arena *arena);
 /* Lists the groups that this node coordinates, without their members. */
 enum error_code groups_list(struct groups *gs, struct arena *arena, struct group_view **views,
-                            int *count) MUST_CHECK;
+                            int *count);
 
 /* Returns the number of members that the database has for a group, whichever node coordinates
  * it. */

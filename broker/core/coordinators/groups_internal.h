@@ -96,17 +96,16 @@ struct group_slot *groups_slot(struct groups *gs, struct slice id);
 /* Applies what the newest image says about the slot, then checks that this node may answer for it.
  * Returns ERR_NOT_COORDINATOR if the slot belongs to another node, and
  * ERR_COORDINATOR_LOAD_IN_PROGRESS if a former coordinator may not know yet that the slot moved. */
-enum error_code group_slot_check(struct groups *gs, struct group_slot *slot)
-    HOLDS(slot->lock) MUST_CHECK;
+enum error_code group_slot_check(struct groups *gs, struct group_slot *slot) HOLDS(slot->lock);
 /* Finds the group in memory or reads it from the database. If there is none, *g is NULL, or a new
  * group with `make`. A deleted group counts as none, whatever the database still has. */
 enum error_code group_slot_find(struct groups *gs, struct group_slot *slot, struct slice id,
-                                bool make, struct hosted_group **g) HOLDS(slot->lock) MUST_CHECK;
+                                bool make, struct hosted_group **g) HOLDS(slot->lock);
 /* Does the same, but keeps the group in memory only if it has members. A failed write can leave
  * such a group behind, and their sessions have to run. The search for expired offsets comes by
  * all of them. If *owned is set, the caller frees *g with group_free(). */
 enum error_code group_slot_peek(struct groups *gs, struct group_slot *slot, struct slice id,
-                                struct hosted_group **g, bool *owned) HOLDS(slot->lock) MUST_CHECK;
+                                struct hosted_group **g, bool *owned) HOLDS(slot->lock);
 void group_free(struct hosted_group *g);
 /* Sets when something is next due. Call it after every event except a heartbeat. */
 void group_slot_due(struct groups *gs, struct group_slot *slot, struct hosted_group *g)
@@ -114,7 +113,7 @@ void group_slot_due(struct groups *gs, struct group_slot *slot, struct hosted_gr
 /* Charges the group, and what the request may add to it, to the request's client. Returns
  * ERR_COORDINATOR_NOT_AVAILABLE if its share of the memory is used up. `g` may be freed then. */
 enum error_code group_charge(struct group_slot *slot, struct slice id, struct hosted_group *g,
-                             const struct request *req) HOLDS(slot->lock) MUST_CHECK;
+                             const struct request *req) HOLDS(slot->lock);
 /* Makes the group a new classic one. The numbers of its writes continue. */
 void group_reset(struct groups *gs, struct hosted_group *g);
 
@@ -187,7 +186,7 @@ void group_note_given_up(struct groups *gs, struct slice id, struct given_up *gi
  * ERR_ILLEGAL_GENERATION if it has a new one. Call it after all other checks. */
 enum error_code group_drop_given_up(struct groups *gs, struct group_slot *slot, struct request *req,
                                     struct slice member_id, struct commit_offsets *c)
-    HOLDS(slot->lock) MUST_CHECK;
+    HOLDS(slot->lock);
 
 /* Notes how much is left of the members' sessions, before a group is dropped from the memory. If it
  * is read again soon, group_sessions_resume() goes on with them (groups_sessions.c). */
@@ -198,7 +197,7 @@ void group_sessions_resume(struct group_slot *slot, struct slice id, struct host
 void group_sessions_forget(struct group_slot *slot) HOLDS(slot->lock);
 
 /* Sets *has if the group has committed offsets. */
-enum error_code group_has_offsets(struct groups *gs, struct slice id, bool *has) MUST_CHECK;
+enum error_code group_has_offsets(struct groups *gs, struct slice id, bool *has);
 
 /* Continues the search for expired offsets. Returns the time of the next call. */
 int64_t groups_expire(struct groups *gs, int64_t now_ms);

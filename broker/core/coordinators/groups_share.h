@@ -18,11 +18,11 @@ typedef void share_group_seen(void *arg, struct slice id, const struct group_sha
 
 /* Calls seen() under the slot's lock, unless there is an error. *message is in the arena. */
 enum error_code groups_share_look(struct groups *gs, struct slice id, share_group_seen *seen,
-                                  void *arg, struct arena *arena, struct slice *message) MUST_CHECK;
+                                  void *arg, struct arena *arena, struct slice *message);
 /* Calls seen() for the share group as the database has it, whichever node coordinates it. With a
  * null id it does so for all, and must run on the scans thread. */
 enum error_code groups_share_stored(struct groups *gs, struct slice id, share_group_seen *seen,
-                                    void *arg) MUST_CHECK;
+                                    void *arg);
 
 /* Resets or deletes share-partitions of a group without members. */
 struct share_change {

@@ -62,7 +62,7 @@ struct txn_appends *txn_appends_new(struct txn_batches *all, struct request *req
 bool txn_append_must_wait(const struct txn_appends *ts, struct replica *r, struct txn_guard *guard)
     ON(NET);
 enum error_code txn_appends_keep(struct txn_appends *ts, struct replica *r, struct slice batch,
-                                 const struct txn_guard *guard, void *out) ON(NET) MUST_CHECK;
+                                 const struct txn_guard *guard, void *out) ON(NET);
 /* Asks the metadata log about all kept batches. Then calls append() for each of them, and done().
  * If there are none, it calls done() at once. request.state must be `ts`. */
 void txn_appends_submit(struct txn_appends *ts) ON(NET);

@@ -44,7 +44,7 @@ void txns_note(struct txns *ts, const struct request *req,
  * and the connection is closed after the answer. */
 enum error_code txns_check_late(struct txns *ts, struct request *req,
                                 const struct command_txn_producer *producer, struct slice group)
-    ON(NET) MUST_CHECK;
+    ON(NET);
 
 /* Returns the epoch of the id's slot in the request's image, for commands about the id. It is 0
  * below the level that has it (level.h). */

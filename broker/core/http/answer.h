@@ -28,7 +28,7 @@ const struct tls_conn *answer_tls(const struct answer *a); /* NULL: plain HTTP *
 const char *answer_method(const struct answer *a);         /* HEAD counts as "GET" */
 struct http_client answer_client(const struct answer *a, struct arena *arena);
 /* Ends the answer with 405 and returns true, unless the method is GET or HEAD. */
-bool answer_refuses_changes(struct answer *a) ON(NET) MUST_CHECK;
+[[nodiscard]] bool answer_refuses_changes(struct answer *a) ON(NET);
 
 void answer_header(struct answer *a, const char *name, const char *value) ON(NET);
 /* Both send all of the answer, and free it. */

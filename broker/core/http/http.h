@@ -14,8 +14,8 @@ struct http;
 typedef void http_serve(void *arg, struct answer *a);
 
 /* Binds the port. Returns 0, or -errno after logging the reason. */
-int http_new(const struct config *config, const struct listener_address *address,
-             struct http **out) MUST_CHECK;
+[[nodiscard]] int http_new(const struct config *config, const struct listener_address *address,
+                           struct http **out);
 struct net_thread *http_thread(const struct http *h);
 void http_set_connections_max(struct http *h, int count);
 /* Begins to accept connections. Larger bodies are refused with 413. */

@@ -24,12 +24,12 @@ struct https_request {
 };
 
 /* Loads libcurl, and copies the settings. Returns NULL with an error. */
-struct https *https_new(const struct https_settings *settings,
-                        char error[HTTPS_ERROR_MAX]) MUST_CHECK;
+[[nodiscard]] struct https *https_new(const struct https_settings *settings,
+                                      char error[HTTPS_ERROR_MAX]);
 void https_free(struct https *h); /* NULL is allowed */
 
 /* Blocks for up to HTTPS_TIMEOUT_S, on any thread that may wait. A GET follows redirects, but never
  * from https to http. Returns false with an error unless the status is 200. `body` is filled for
  * other statuses, too. */
-bool https_ask(const struct https *h, const struct https_request *request, struct buffer *body,
-               char error[HTTPS_ERROR_MAX]) MUST_CHECK;
+[[nodiscard]] bool https_ask(const struct https *h, const struct https_request *request,
+                             struct buffer *body, char error[HTTPS_ERROR_MAX]);

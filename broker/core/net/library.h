@@ -19,5 +19,5 @@ struct library_function {
 };
 
 /* Returns NULL, or why that is not possible. The text is valid until the thread's next call. */
-const char *library_load(const char *file, const struct library_function *functions,
-                         size_t count) MUST_CHECK;
+[[nodiscard]] const char *library_load(const char *file, const struct library_function *functions,
+                                       size_t count);

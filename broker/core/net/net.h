@@ -39,10 +39,10 @@ struct net {
 
 /* Starts the control thread, `count` - 1 data threads, and as many side threads, up to
  * NET_SIDES_MAX. They run until net_stop(). Returns 0 or -errno. */
-int net_start(struct net *net, int count) MUST_CHECK;
+[[nodiscard]] int net_start(struct net *net, int count);
 /* Starts one more data thread. Returns 0, or -errno after logging it. Only one thread may call it
  * at a time, and not while net_stop() runs. */
-int net_grow(struct net *net) MUST_CHECK;
+[[nodiscard]] int net_grow(struct net *net);
 /* Stops the threads. Their owners must have closed the connections before. From then on the caller
  * counts as the NET thread. Messages that are posted later are run by net_free(), so everything
  * they use must live until then. */

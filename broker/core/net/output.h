@@ -39,7 +39,7 @@ size_t output_memory(const struct output *o);
 /* Copies the bytes of an encoded answer and takes over its files. Returns false if there is not
  * enough memory. The connection must then be closed, because a part of the answer may have been
  * sent. The files that were not taken over stay in answer->splices. */
-bool output_add(struct output *o, struct wire_writer *answer) MUST_CHECK;
+[[nodiscard]] bool output_add(struct output *o, struct wire_writer *answer);
 /* Returns the number of bytes sent, or -1 with errno, as evbuffer_write() does. It returns 0 if a
  * file is damaged or too short. A large answer gets EAGAIN now and then although the socket has
  * room, so that it does not hold up the small ones of other connections. */

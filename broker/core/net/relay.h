@@ -23,8 +23,8 @@ typedef void relay_adopt(void *arg, int fd, struct tls_conn *tls);
 
 /* Reads the certificates of the CONTROLLER listener. `optional` is as in tls_new_for_nodes().
  * Returns 0, or -errno after logging it. */
-int relay_start(const struct config *c, bool optional, relay_adopt *adopt, void *arg,
-                struct relay **out) MUST_CHECK;
+[[nodiscard]] int relay_start(const struct config *c, bool optional, relay_adopt *adopt, void *arg,
+                              struct relay **out);
 /* Returns the setting to change if other machines can reach the CONTROLLER port and need no
  * certificate there, or else NULL. */
 const char *relay_missed(const struct config *c);

@@ -29,16 +29,16 @@ struct tls_conn;
 
 /* Reads the settings of a listener, or with NULL those for connections to other brokers. Returns 0,
  * or -EINVAL after logging what is wrong and what would be right. */
-int tls_new(const struct config *c, const struct listener_address *listener,
-            struct tls **out) MUST_CHECK;
+[[nodiscard]] int tls_new(const struct config *c, const struct listener_address *listener,
+                          struct tls **out);
 /* The same for the CONTROLLER port, `connects`: for connections to other nodes there. Both sides
  * must show a certificate of the authority in the port's truststore. The certificate names a node
  * (tls_node.c). So it counts on every host, and the address that it comes from is not checked.
  *
  * With `optional`, connections without TLS are allowed, too, and a wrong certificate only causes a
  * warning. A cluster that begins to use TLS must not lose nodes by it. */
-int tls_new_for_nodes(const struct config *c, bool connects, bool optional,
-                      struct tls **out) MUST_CHECK;
+[[nodiscard]] int tls_new_for_nodes(const struct config *c, bool connects, bool optional,
+                                    struct tls **out);
 bool tls_is_optional(const struct tls *t);
 
 struct tls_state {
@@ -80,7 +80,7 @@ bool tls_conn_has_expired(const struct tls_conn *c, int64_t wall_ms);
 void tls_node_subject(const struct tls_conn *c, struct buffer *out);
 /* Appends the subject of the other side's certificate. Returns false if it was not asked for one,
  * has none, or has one that is not trusted. */
-bool tls_conn_subject(const struct tls_conn *c, struct buffer *out) MUST_CHECK;
+[[nodiscard]] bool tls_conn_subject(const struct tls_conn *c, struct buffer *out);
 /* Works like tls_recv(), but the data can be read again. */
 ssize_t tls_peek(struct tls_conn *c, void *out, size_t size);
 /* Works like recv(). After -1 with EPROTO, tls_conn_error() has the reason. */

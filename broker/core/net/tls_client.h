@@ -14,8 +14,8 @@ struct tls_client {
 
 /* Reads the files once. Returns NULL, or the name of a wrong setting, with a sentence added to
  * `why`. */
-const char *tls_new_for_client(struct tls_client client, struct tls **out,
-                               struct buffer *why) MUST_CHECK;
+[[nodiscard]] const char *tls_new_for_client(struct tls_client client, struct tls **out,
+                                             struct buffer *why);
 /* Like tls_connect(), but returns OpenSSL's object, which the caller frees. */
 struct ssl_st *tls_connect_ssl(struct tls *t, int fd, const char *host);
 void tls_context_free(struct tls *t); /* after its connections are closed; NULL is allowed */

@@ -63,20 +63,20 @@ void tls_renewal_log(const struct tls *t);
 const char *tls_path(const struct tls *t, enum config_key key); /* NULL: it is not set */
 /* Asks the config providers again, and spoils t->taken where they have news. A value that cannot
  * be read stays as it was: then it returns -EINVAL with t->fault. */
-int tls_provided_read(struct tls *t) MUST_CHECK;
+[[nodiscard]] int tls_provided_read(struct tls *t);
 
 struct tls_stamps tls_stamps_read(const struct tls *t);
 void tls_renew_start(struct tls *t);
 void tls_renew_stop(struct tls *t);
 
 /* Makes a file's bytes PEM as OpenSSL wants it. Returns NULL, or what is wrong. */
-const char *tls_pem_decode(struct slice bytes, struct buffer *out) MUST_CHECK;
+[[nodiscard]] const char *tls_pem_decode(struct slice bytes, struct buffer *out);
 /* From now on `trusted` refuses the certificates that the file lists. Returns NULL, or what is
  * wrong with the file. */
-const char *tls_revoked_read(X509_STORE *trusted, const char *path) MUST_CHECK;
+[[nodiscard]] const char *tls_revoked_read(X509_STORE *trusted, const char *path);
 
 /* Checks the settings that name the nodes. Returns 0, or -EINVAL with t->fault. */
-int tls_node_names_check(struct tls *t) MUST_CHECK;
+[[nodiscard]] int tls_node_names_check(struct tls *t);
 void tls_node_config_set(SSL_CTX *ours, const struct config *c);
 /* Returns the id of the node that the certificate is for, or -1. It does not check who signed it.
  * Without those settings, it takes CN=node-ID alone, or with the rest of our own subject. */
@@ -93,7 +93,7 @@ int32_t tls_conn_node_by(const struct tls_conn *c, const SSL_CTX *nodes);
 /* With check_host, the other side's certificate must be for `host`. */
 void tls_conn_call(struct tls_conn *c, const char *host, bool check_host);
 /* Makes a verification demand this name or address. Returns false if OpenSSL refuses it. */
-bool tls_expect_host(X509_VERIFY_PARAM *wanted, const char *host) MUST_CHECK;
+[[nodiscard]] bool tls_expect_host(X509_VERIFY_PARAM *wanted, const char *host);
 /* Whether the lists of `trusted` name a certificate of the chain. */
 bool tls_revoked_any(X509_STORE *trusted, STACK_OF(X509) * chain);
 bool tls_conn_is_revoked_by(const struct tls_conn *c, const SSL_CTX *newest);

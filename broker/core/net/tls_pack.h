@@ -16,17 +16,17 @@ struct tls_pack {
 
 /* Returns NULL, or what is wrong, which the caller logs. The passwords are those of the store and
  * of the key, or NULL. */
-const char *tls_pack_from_file(struct tls_pack *p, const char *path, const char *store_password,
-                               const char *key_password) MUST_CHECK;
+[[nodiscard]] const char *tls_pack_from_file(struct tls_pack *p, const char *path,
+                                             const char *store_password, const char *key_password);
 /* Reads PEM texts. "\n" may stand for the end of a line, as in a properties file. `key` may be
  * NULL. */
-const char *tls_pack_from_text(struct tls_pack *p, const char *certificates, const char *key,
-                               const char *key_password) MUST_CHECK;
+[[nodiscard]] const char *tls_pack_from_text(struct tls_pack *p, const char *certificates,
+                                             const char *key, const char *key_password);
 void tls_pack_deinit(struct tls_pack *p);
 
 /* These write PEM into a file in memory, because libcurl before 7.77 reads only files. The caller
  * closes *fd unless it is -1, also after an error. */
-const char *tls_pack_to_memory(const struct tls_pack *p, int *fd) MUST_CHECK;
+[[nodiscard]] const char *tls_pack_to_memory(const struct tls_pack *p, int *fd);
 /* For a truststore in `text`, or else at `path`. *fd is -1 if both are NULL. */
-const char *tls_pack_authorities(const char *text, const char *path, const char *password,
-                                 int *fd) MUST_CHECK;
+[[nodiscard]] const char *tls_pack_authorities(const char *text, const char *path,
+                                               const char *password, int *fd);

@@ -54,7 +54,7 @@ struct web_request {
 };
 
 /* Returns NULL and why if libcurl cannot be loaded. */
-struct web *web_new(const struct web_settings *settings, const char **why) MUST_CHECK;
+[[nodiscard]] struct web *web_new(const struct web_settings *settings, const char **why);
 void web_free(struct web *w);
 /* Any thread that may wait. */
 struct web_answer web_ask(struct web *w, const struct web_request *request);

@@ -27,18 +27,19 @@ struct quota_entity {
 /* Adds a part, or checks the whole entity. Returns ERR_INVALID_REQUEST with the reason if it is not
  * valid. */
 enum error_code quota_entity_add(struct quota_entity *e, struct slice type, struct slice name,
-                                 char reason[200]) MUST_CHECK;
-enum error_code quota_entity_check(const struct quota_entity *e, char reason[200]) MUST_CHECK;
+                                 char reason[200]);
+enum error_code quota_entity_check(const struct quota_entity *e, char reason[200]);
 /* Returns NULL if the entity has no such part. */
 const struct quota_part *quota_entity_find(const struct quota_entity *e, struct slice type);
 
 struct slice quota_entity_encode(const struct quota_entity *e, struct arena *arena);
 /* Returns 0, or -EBADMSG for a text that quota_entity_encode() never makes. The names are in the
  * arena. */
-int quota_entity_decode(struct slice text, struct arena *arena, struct quota_entity *e) MUST_CHECK;
+[[nodiscard]] int quota_entity_decode(struct slice text, struct arena *arena,
+                                      struct quota_entity *e);
 
 /* Parses a stored value. */
 double quota_value_parse(struct slice text);
 /* Checks that the entity can have this quota, and that the value is valid. */
 enum error_code quota_value_check(const struct quota_entity *e, struct slice key, double value,
-                                  char reason[200]) MUST_CHECK;
+                                  char reason[200]);

@@ -61,7 +61,7 @@ int32_t quotas_record_or_hold(struct quotas *qs, const struct quota_limit *limit
  * ERR_THROTTLING_QUOTA_EXCEEDED if the quota is used up. The partitions then do not count, and must
  * not be created or deleted. *throttle_ms is the time for which to throttle the client. */
 enum error_code quotas_mutate(struct quotas *qs, const struct quota_limit *limit,
-                              int32_t partitions, bool strict, int32_t *throttle_ms) MUST_CHECK;
+                              int32_t partitions, bool strict, int32_t *throttle_ms);
 
 /* Counts a new connection from an address. Returns how long it has to wait before it is closed, 0:
  * it is accepted. */

@@ -51,20 +51,21 @@ bool access_is_replica(struct request *req, int32_t node_id) ON(NET);
 
 /* Returns the error for a refusal on this type of resource, or ERR_NONE. */
 enum error_code access_check(struct request *req, enum acl_resource resource, struct slice name,
-                             enum acl_operation operation) ON(NET) MUST_CHECK;
+                             enum acl_operation operation) ON(NET);
 /* If the client may not do it, answers the request with this error and returns true. *error_code is
  * the one for the whole answer. */
-bool access_refuses(struct request *req, enum acl_resource resource, struct slice name,
-                    enum acl_operation operation, int16_t *error_code) ON(NET) MUST_CHECK;
+[[nodiscard]] bool access_refuses(struct request *req, enum acl_resource resource,
+                                  struct slice name, enum acl_operation operation,
+                                  int16_t *error_code) ON(NET);
 
 /* For operations that an ACL on the cluster also allows: creating and deleting topics. */
 enum error_code access_check_topic(struct request *req, struct slice name,
-                                   enum acl_operation operation) ON(NET) MUST_CHECK;
+                                   enum acl_operation operation) ON(NET);
 
 /* For the settings of a resource, whose type has the number that DescribeConfigs uses. An unknown
  * type is no refusal. */
 enum error_code access_check_config(struct request *req, int8_t type, struct slice name,
-                                    enum acl_operation operation) ON(NET) MUST_CHECK;
+                                    enum acl_operation operation) ON(NET);
 
 /* Returns true if there can be a topic on which the client may do the operation. */
 bool access_allowed_any_topic(struct request *req, enum acl_operation operation) ON(NET);
@@ -77,8 +78,7 @@ bool access_view_shows(const struct access_view *v, enum acl_resource resource, 
                        enum acl_operation operation);
 /* Does the same as access_check_config(). */
 enum error_code access_view_check_config(const struct access_view *v, int8_t type,
-                                         struct slice name,
-                                         enum acl_operation operation) MUST_CHECK;
+                                         struct slice name, enum acl_operation operation);
 
 /* After a login: the client's groups, as in struct access_client. They replace the former ones. */
 void access_set_groups(struct conn *c, struct slice groups);

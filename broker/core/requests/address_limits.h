@@ -13,8 +13,8 @@ struct address_limits *address_limits_new(void);
 void address_limits_free(struct address_limits *a);
 
 /* Counts one more connection from the address. Returns false if the address is at its limit. */
-bool address_limits_enter(struct address_limits *a, const struct config *c, const struct image *img,
-                          struct slice address) MUST_CHECK;
+[[nodiscard]] bool address_limits_enter(struct address_limits *a, const struct config *c,
+                                        const struct image *img, struct slice address);
 /* Counts one connection less. Call it only for a connection that address_limits_enter()
  * accepted. */
 void address_limits_leave(struct address_limits *a, struct slice address);

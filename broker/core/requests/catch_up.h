@@ -10,4 +10,4 @@
  * the handler must return now, and runs again with the newest metadata. In the second run it
  * returns false. If the node cannot get the newest metadata, the connection is closed, so that the
  * client asks another node. */
-bool request_catch_up(struct request *req) ON(NET) MUST_CHECK;
+[[nodiscard]] bool request_catch_up(struct request *req) ON(NET);

@@ -14,7 +14,7 @@
  * not switch copies on, needs no right. ERR_TOPIC_AUTHORIZATION_FAILED with a sentence in
  * reason. */
 enum error_code config_check_letters(struct request *req, const struct config_change *c,
-                                     char reason[200]) MUST_CHECK;
+                                     char reason[200]);
 /* Encodes the command that has to go before a checked change of a group, if there is one. */
 void config_letters_note_owner(struct request *req, const struct config_change *c,
                                struct buffer *command);

@@ -13,8 +13,7 @@ bool config_is_own(struct slice name);
 
 /* Checks a new number of voters. Any other setting passes. */
 enum error_code config_check_voters(const struct config_change *c,
-                                    const struct command_config_op *op,
-                                    char reason[200]) MUST_CHECK;
+                                    const struct command_config_op *op, char reason[200]);
 
 /* Adds VOTERS_CHOSEN to a checked change that sets the number of voters. */
 void config_change_note_choice(struct request *req, struct config_change *c);

@@ -21,4 +21,4 @@ bool dead_end_sends_away(const struct request *req) ON(NET);
 /* Whether it is also a client that may lose its connection for that. */
 bool dead_end_may_close(const struct request *req) ON(NET);
 /* If so, and if its time is up, this ends the request and its connection, and returns true. */
-bool dead_end_closes(struct request *req) ON(NET) MUST_CHECK;
+[[nodiscard]] bool dead_end_closes(struct request *req) ON(NET);

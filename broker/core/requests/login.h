@@ -41,7 +41,7 @@ bool login_is_late(const struct login *l, int64_t now_ms) ON(NET);
 int64_t login_used_ms(const struct login *l, int64_t now_ms) ON(NET);
 
 /* Judges a request before it is decoded; `known`: this broker serves its key and version. */
-enum sasl_verdict login_admit(struct request *req, bool known) ON(NET) MUST_CHECK;
+[[nodiscard]] enum sasl_verdict login_admit(struct request *req, bool known) ON(NET);
 /* Answers a request that was not admitted. */
 void login_refuse(struct request *req, enum sasl_verdict verdict) ON(NET);
 /* Takes a frame without a header. */

@@ -20,5 +20,5 @@ void login_failures_free(struct login_failures *f); /* NULL is allowed */
 /* Notes a failure of this user (or of what else was refused) at this address. Returns 0 if it
  * should not be logged. Otherwise it returns the number of the user's failures since the last line,
  * with this one. */
-int64_t login_failures_note(struct login_failures *f, struct slice address, struct slice user,
-                            int64_t now_ms) MUST_CHECK;
+[[nodiscard]] int64_t login_failures_note(struct login_failures *f, struct slice address,
+                                          struct slice user, int64_t now_ms);

@@ -104,7 +104,7 @@ void request_reply_bytes(struct request *req, struct slice bytes) ON(NET);
 struct request *request_repeat(const struct request *req) ON(NET);
 /* Makes the answer nothing but this error. Returns false if the API has no error code for the whole
  * answer in this version. */
-bool request_set_error(struct request *req, enum error_code err) MUST_CHECK;
+[[nodiscard]] bool request_set_error(struct request *req, enum error_code err);
 /* Tells the client in the answer that it is over a quota, and mutes its connection for this time:
  * at once, and again with the answer. If this is called several times, the longest time counts. */
 void request_throttle(struct request *req, int32_t ms) ON(NET);
@@ -114,9 +114,9 @@ void request_refuse(struct request *req, const char *reason) ON(NET);
 /* Checks the memory that the answer uses. Call it in loops where a small request can make a large
  * answer. It returns ERR_INVALID_REQUEST once the answer uses too much, or more than the client's
  * share of the memory. The remaining items then get this error and no content. */
-enum error_code request_room(struct request *req) MUST_CHECK;
+enum error_code request_room(struct request *req);
 /* Does the same, but returns `for_now` if only the share is used up. */
-enum error_code request_room_or(struct request *req, enum error_code for_now) MUST_CHECK;
+enum error_code request_room_or(struct request *req, enum error_code for_now);
 #define ROOM_MESSAGE "The answer would be too large. Ask for less at a time."
 
 /* Parks the request until the partition's high watermark covers the appended records. The outcome
@@ -175,7 +175,7 @@ void request_submit(struct request *req, struct buffer *command, int64_t timeout
 void request_hold(struct request *req) ON(NET);
 /* Ends a hold without a callback. Returns false if the client has left. The request must then not
  * be used any more. */
-bool request_unhold(struct request *req) ON(NET) MUST_CHECK;
+[[nodiscard]] bool request_unhold(struct request *req) ON(NET);
 /* If `fn` is NULL, the answer is sent. */
 void request_resume(struct request *req, void (*fn)(struct request *req, void *arg), void *arg);
 
@@ -183,13 +183,13 @@ void request_resume(struct request *req, void (*fn)(struct request *req, void *a
  * caller gives it back with replica_unref(). Errors are UNKNOWN_TOPIC_OR_PARTITION and
  * NOT_LEADER_OR_FOLLOWER. */
 enum error_code request_partition(struct request *req, const struct image_topic *topic,
-                                  int32_t index, struct replica **r) MUST_CHECK;
+                                  int32_t index, struct replica **r);
 
 /* Does the same for a consumer, which needs no lease. `reading` is from self_reading(). Unless that
  * is READING_ALL, the caller must not tell where the log ends. */
 enum error_code request_partition_to_read(struct request *req, const struct image_topic *topic,
                                           int32_t index, enum read_right reading,
-                                          struct replica **r) MUST_CHECK;
+                                          struct replica **r);
 
 /* Returns true if the image makes this node the partition's leader, but the node has not taken over
  * the role yet. A refusal would cost the client a Metadata request. Call request_when_roles()
@@ -206,7 +206,7 @@ void request_when_changed(struct request *req, void (*again)(struct request *req
 void request_hold_turn(struct request *req) ON(NET);
 /* Call it when that request is resumed. It gets the newest image. Returns false if the client has
  * left, which ends the request. */
-bool request_take_turn(struct request *req) ON(NET) MUST_CHECK;
+[[nodiscard]] bool request_take_turn(struct request *req) ON(NET);
 /* Calls `ready` once this node has taken over the roles of the image with this index. The request
  * must have no other waits, here and in the next function. */
 void request_when_applied(struct request *req, int64_t index, void (*ready)(struct request *req))
@@ -236,10 +236,10 @@ struct slice request_client_host(struct request *req);
 struct request *request_new(struct conn *conn, uint8_t *frame, size_t size) ON(NET);
 /* Charges the decoded request, and the answer that its lists will need. `items` counts the items of
  * all lists. Returns false if the client's share of the memory is used up. */
-bool request_charge(struct request *req, size_t items) ON(NET) MUST_CHECK;
+[[nodiscard]] bool request_charge(struct request *req, size_t items) ON(NET);
 /* Forgets what was decoded, because the request will be dispatched again on another thread. If it
  * `waits` for other requests, its frame is charged. Returns false if that is refused. */
-bool request_put_off(struct request *req, bool waits) ON(NET) MUST_CHECK;
+[[nodiscard]] bool request_put_off(struct request *req, bool waits) ON(NET);
 void request_take_up(struct request *req) ON(NET); /* it has arrived there */
 void request_abandon(struct request *req) ON(NET); /* the connection was closed */
 void request_release(struct request *req) ON(NET); /* the connection took its answer */

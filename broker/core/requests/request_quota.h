@@ -14,4 +14,4 @@ struct quota_limit request_quota(struct request *req, enum quota_kind kind) ON(N
  * the API on, it returns ERR_THROTTLING_QUOTA_EXCEEDED if the quota is used up, and the request
  * must not do anything. Older clients do not know this error, so they are throttled afterwards. */
 enum error_code request_count_partitions(struct request *req, int16_t strict, int32_t partitions)
-    ON(NET) MUST_CHECK;
+    ON(NET);

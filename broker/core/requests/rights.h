@@ -27,7 +27,7 @@ bool rights_are_old(const struct self *self);
 bool rights_outlast(int16_t api_key);
 
 /* Returns false after it has ended the request and its connection. */
-bool rights_admit(struct request *req) ON(NET) MUST_CHECK;
+[[nodiscard]] bool rights_admit(struct request *req) ON(NET);
 /* Returns false if the request has waited for records that its client may not get any more. */
 bool rights_allow_answer(struct request *req) ON(NET);
 /* Closes the connections of this thread whose clients have lost their access. */

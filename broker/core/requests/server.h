@@ -16,15 +16,15 @@ struct strangers;
 
 /* Binds every client listener. Returns 0, or -errno after logging the reason, for example that a
  * port is in use. */
-int server_bind(const struct config *config, struct socket_buffers buffers,
-                struct server **out) MUST_CHECK;
+[[nodiscard]] int server_bind(const struct config *config, struct socket_buffers buffers,
+                              struct server **out);
 /* All parts have started. From now on brokers are accepted that connect to the CONTROLLER
  * listener. */
 void server_begin(struct server *s, const struct server_parts *parts);
 /* Reads the listeners' certificates and logins as server_bind() does, but takes no port. */
-int server_check(const struct config *config) MUST_CHECK;
+[[nodiscard]] int server_check(const struct config *config);
 /* Opens the sockets of one listener. Returns 0, or -errno after logging the reason. */
-int server_listen(const struct listener_address *a, struct listening *sockets) MUST_CHECK;
+[[nodiscard]] int server_listen(const struct listener_address *a, struct listening *sockets);
 /* Starts to accept clients. Call it once the node can serve their requests. */
 void server_accept(struct server *s);
 /* Before that, connections wait. This closes those that already waited at the last call. */

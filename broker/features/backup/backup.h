@@ -13,5 +13,5 @@ typedef int backup_ask(const struct config *c, const struct copy_metadata_reques
 
 /* `earlier` is an earlier backup whose unchanged segments are linked, or NULL. Prints what it did,
  * or why it failed. A replica that cannot be read is an error, but the others are still copied. */
-int backup_run(const struct config *c, const char *dir, const char *earlier,
-               backup_ask *ask) MUST_CHECK;
+[[nodiscard]] int backup_run(const struct config *c, const char *dir, const char *earlier,
+                             backup_ask *ask);

@@ -35,7 +35,7 @@ struct catalog {
 
 void catalog_fill(struct catalog *c);
 /* Downloads the entry's point. It fails only if the store does not answer. */
-int catalog_read(const struct catalog *c, struct catalog_entry *e) MUST_CHECK;
+[[nodiscard]] int catalog_read(const struct catalog *c, struct catalog_entry *e);
 const char *catalog_state_name(enum catalog_state state);
 void catalog_deinit(struct catalog *c);
 /* Prints what a backup or a restore point lacks of one topic, or of all if that is NULL. Returns
@@ -49,5 +49,5 @@ struct catalog_pruning {
     bool tells; /* prints what goes, and what stays beyond `keep` */
 };
 /* Deletes backups, and the tails that no other backup needs. Those of an unfinished run stay. */
-int catalog_prune(struct stored *s, const char *scratch,
-                  const struct catalog_pruning *how) MUST_CHECK;
+[[nodiscard]] int catalog_prune(struct stored *s, const char *scratch,
+                                const struct catalog_pruning *how);

@@ -27,7 +27,7 @@ struct downloads {
 void downloads_want(struct downloads *d, const struct download_range *range);
 /* Returns what use() returns. A range that was not `wanted` is fetched by itself. If the object is
  * gone or too short, use() is not called, and the result is 0. Other failures are printed. */
-int downloads_take(struct downloads *d, const struct download_range *range, bool wanted,
-                   int (*use)(void *arg, struct slice bytes), void *arg) MUST_CHECK;
+[[nodiscard]] int downloads_take(struct downloads *d, const struct download_range *range,
+                                 bool wanted, int (*use)(void *arg, struct slice bytes), void *arg);
 /* Afterwards it can be used again. */
 void downloads_deinit(struct downloads *d);

@@ -10,8 +10,8 @@
 
 /* Asks the brokers that the metadata in `path` names, unless the options say what becomes of the
  * store. `address` gets one that answers, or "". Failures are printed. */
-int former_find(const struct restore_options *options, const char *path, const char *cluster_id,
-                char address[FORMER_ADDRESS_SIZE]) MUST_CHECK;
+[[nodiscard]] int former_find(const struct restore_options *options, const char *path,
+                              const char *cluster_id, char address[FORMER_ADDRESS_SIZE]);
 /* The same, but a broker that answers is a failure: -EBUSY. */
-int former_check_gone(const struct restore_options *options, const char *path,
-                      const char *cluster_id) MUST_CHECK;
+[[nodiscard]] int former_check_gone(const struct restore_options *options, const char *path,
+                                    const char *cluster_id);

@@ -8,4 +8,4 @@
 bool from_store_is_url(const char *text);
 /* options->dir is the URL. Prints what it did and what comes next, or why it failed. A dry run
  * needs no take_over(), and `c` need not be that of a node then. */
-int from_store_run(const struct config *c, const struct restore_options *options) MUST_CHECK;
+[[nodiscard]] int from_store_run(const struct config *c, const struct restore_options *options);

@@ -19,4 +19,4 @@ struct heads {
 };
 
 /* Prints and counts what is missing or damaged. Returns an error only if the store fails. */
-int heads_check(struct heads *w, const struct point_log *log) MUST_CHECK;
+[[nodiscard]] int heads_check(struct heads *w, const struct point_log *log);

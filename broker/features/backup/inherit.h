@@ -8,7 +8,7 @@
 #include "broker/features/backup/saving.h"
 
 /* Fills the logs that `file` has. It fails only if the store does not answer. */
-int inherit_run(struct saving *s, const struct point_file *file, bool from_last) MUST_CHECK;
+[[nodiscard]] int inherit_run(struct saving *s, const struct point_file *file, bool from_last);
 
 /* Whether the backup with this number reads all of an old tail. Among any INHERIT_TURNS backups in
  * a row, one does. `bytes` is the size of all old tails. */

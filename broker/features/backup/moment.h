@@ -30,15 +30,15 @@ struct moment {
 };
 
 /* Opens the store, and lists the cluster's points. Call moment_deinit(), also after an error. */
-int moment_find(struct moment *m, const struct config *c, const char *url) MUST_CHECK;
+[[nodiscard]] int moment_find(struct moment *m, const struct config *c, const char *url);
 /* Lists the points of another one of m->clusters. */
-int moment_enter(struct moment *m, const char *folder) MUST_CHECK;
+[[nodiscard]] int moment_enter(struct moment *m, const char *folder);
 struct slice moment_cluster_id(const struct moment *m);
 /* Chooses the point, and reads it. Temporary files go below `parent`; NULL: TMPDIR. */
-int moment_load(struct moment *m, const char *parent) MUST_CHECK;
+[[nodiscard]] int moment_load(struct moment *m, const char *parent);
 /* Names what the point lacks. -ENODATA: it is an incomplete backup, and the choice forbids that. */
-int moment_check_whole(const struct moment *m) MUST_CHECK;
+[[nodiscard]] int moment_check_whole(const struct moment *m);
 /* Gives each log its sources and its start. -EBADMSG: the list of a tail is damaged, and the logs
  * have the other sources. */
-int moment_gather(struct moment *m) MUST_CHECK;
+[[nodiscard]] int moment_gather(struct moment *m);
 void moment_deinit(struct moment *m);

@@ -19,7 +19,7 @@ struct newer {
 };
 
 /* Lists the objects, and reads the lists of the tails. Prints why it fails. */
-int newer_find(struct newer *n) MUST_CHECK;
+[[nodiscard]] int newer_find(struct newer *n);
 /* Prints what lies beyond the log_end_offset of each log, and what a later generation has written
  * at lower offsets. Counts those lines. */
 int newer_tell(struct newer *n);

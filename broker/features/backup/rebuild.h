@@ -47,13 +47,15 @@ void rebuild_add_newer(struct rebuild *r, struct stored *s, int64_t generation);
 /* Finds out from the sources' offsets how far the log reaches. It begins at the head's end, unless
  * that is dropped. If it `will_run`, its downloads are announced. Both functions print why they
  * fail. -EBADMSG: records are missing or damaged. */
-int rebuild_plan(struct rebuild *r, const struct rebuild_parts *parts, bool will_run) MUST_CHECK;
+[[nodiscard]] int rebuild_plan(struct rebuild *r, const struct rebuild_parts *parts, bool will_run);
 /* Reads the batches, and writes the log's folder unless `dir` is NULL. The caller syncs it. */
-int rebuild_run(struct rebuild *r, const struct rebuild_parts *parts, const char *dir) MUST_CHECK;
+[[nodiscard]] int rebuild_run(struct rebuild *r, const struct rebuild_parts *parts,
+                              const char *dir);
 
 /* For the log of a node's backup, in `dir`: adds the records that left the disk after the metadata
  * was taken, durably, so that the cut sees them, too. r->bytes is their size. */
-int rebuild_front(struct rebuild *r, const struct rebuild_parts *parts, const char *dir) MUST_CHECK;
+[[nodiscard]] int rebuild_front(struct rebuild *r, const struct rebuild_parts *parts,
+                                const char *dir);
 
 /* Appends a batch without records for these offsets. */
 #define FILLER_OFFSETS_MAX (1 << 30)

@@ -50,4 +50,4 @@ struct restore_options {
 };
 
 /* Prints what it did and what comes next, or why it failed. */
-int restore_run(const struct config *c, const struct restore_options *options) MUST_CHECK;
+[[nodiscard]] int restore_run(const struct config *c, const struct restore_options *options);

@@ -45,19 +45,19 @@ struct saving {
 };
 
 /* Finds the last backup. */
-int saving_open(struct saving *s, struct slice cluster_id) MUST_CHECK;
+[[nodiscard]] int saving_open(struct saving *s, struct slice cluster_id);
 /* `file` is the cluster's metadata. Unless it is `full`, the logs begin with what the last backup
  * has, and a cluster that is behind that backup is refused. It first prunes to `keep` backups,
  * because the store may be full. */
-int saving_begin(struct saving *s, const struct point_file *file, bool full,
-                 int64_t keep) MUST_CHECK;
+[[nodiscard]] int saving_begin(struct saving *s, const struct point_file *file, bool full,
+                               int64_t keep);
 struct saved_log *saving_log(struct saving *s, const struct point_log *of);
 /* Drops the pieces below an offset. If the rest does not have that offset, all are dropped. */
 void saved_log_start_at(struct saved_log *log, int64_t offset);
 void saved_log_clear(struct saved_log *log, int64_t offset);
-int saving_add(struct saving *s, struct saved_log *log, struct slice batch,
-               const struct batch_header *h) MUST_CHECK;
+[[nodiscard]] int saving_add(struct saving *s, struct saved_log *log, struct slice batch,
+                             const struct batch_header *h);
 /* Adds the manifests to the snapshot in `path`, and uploads it. Now the backup exists. */
-int saving_finish(struct saving *s, const char *path, struct point_file *file,
-                  int64_t taken_ms) MUST_CHECK;
+[[nodiscard]] int saving_finish(struct saving *s, const char *path, struct point_file *file,
+                                int64_t taken_ms);
 void saving_deinit(struct saving *s);

@@ -30,9 +30,9 @@ struct stored_entries {
 };
 
 /* Call stored_close() afterwards, also after an error. */
-int stored_open(struct stored *s, const struct config *c) MUST_CHECK;
+[[nodiscard]] int stored_open(struct stored *s, const struct config *c);
 /* The same for another URL than the settings name, or for a folder's path. */
-int stored_open_url(struct stored *s, const struct config *c, const char *url) MUST_CHECK;
+[[nodiscard]] int stored_open_url(struct stored *s, const struct config *c, const char *url);
 void stored_close(struct stored *s);
 /* Prints the outcome's reason, unless `err` is 0. Returns `err`. */
 int stored_report(const struct stored *s, int err);
@@ -41,25 +41,25 @@ int stored_report(const struct stored *s, int err);
 bool stored_is_down(int err);
 
 /* Prints nothing. The caller frees call->bytes. */
-int stored_get(struct stored *s, struct store_call *call) MUST_CHECK;
+[[nodiscard]] int stored_get(struct stored *s, struct store_call *call);
 /* What is directly below a folder. */
-int stored_list(struct stored *s, const char *folder, struct stored_keys *out) MUST_CHECK;
+[[nodiscard]] int stored_list(struct stored *s, const char *folder, struct stored_keys *out);
 /* Lists the objects of the tiered ones among these logs, several topics at a time. */
-int stored_list_objects(struct stored *s, const struct point_log *logs, size_t count) MUST_CHECK;
+[[nodiscard]] int stored_list_objects(struct stored *s, const struct point_log *logs, size_t count);
 /* The objects and pages that it found with their whole size, by their end offsets. */
 struct stored_entries stored_objects(const struct stored *s, const struct point_log *log);
 /* Decrypts a point's metadata into a file. -EBADMSG: the key is wrong, or it is damaged. */
-int stored_get_point(struct stored *s, const struct restore_object *point,
-                     const char *path) MUST_CHECK;
+[[nodiscard]] int stored_get_point(struct stored *s, const struct restore_object *point,
+                                   const char *path);
 /* Reads a point through a file in `scratch`. The caller calls point_file_deinit(). */
-int stored_read_point(struct stored *s, const struct restore_object *point, const char *scratch,
-                      struct point_file *out) MUST_CHECK;
-int stored_delete(struct stored *s, const struct restore_objects *objects) MUST_CHECK;
+[[nodiscard]] int stored_read_point(struct stored *s, const struct restore_object *point,
+                                    const char *scratch, struct point_file *out);
+[[nodiscard]] int stored_delete(struct stored *s, const struct restore_objects *objects);
 /* remote.storage.restore.key, or "". */
 const char *stored_secret(const struct stored *s);
 /* Raises *generation to the newest one that has marked the store. */
-int stored_generation(struct stored *s, int64_t *generation) MUST_CHECK;
+[[nodiscard]] int stored_generation(struct stored *s, int64_t *generation);
 /* The cluster's points and tails, without those of a restore that was taken back. */
-int stored_list_points(struct stored *s, struct restore_objects *out) MUST_CHECK;
+[[nodiscard]] int stored_list_points(struct stored *s, struct restore_objects *out);
 /* NULL: there is none. */
 const struct restore_object *stored_newest_point(const struct restore_objects *all);

@@ -5,4 +5,4 @@
 
 /* With `reads_all`, each object is downloaded and checked. Prints what it finds. -EBADMSG:
  * something is missing or damaged. */
-int tier_verify_run(const struct config *c, bool reads_all) MUST_CHECK;
+[[nodiscard]] int tier_verify_run(const struct config *c, bool reads_all);

@@ -5,10 +5,10 @@
 #include "replication/copy/log_copy.h"
 
 /* Reads all of a backup, and names what is damaged. -EBADMSG if anything is. */
-int verify_run(const char *dir) MUST_CHECK;
+[[nodiscard]] int verify_run(const char *dir);
 
 /* These two print what is damaged, and return -EBADMSG then. */
-int verify_metadata(const char *dir) MUST_CHECK;
+[[nodiscard]] int verify_metadata(const char *dir);
 /* log_copy() from a backup's folder. It also prints other errors. */
-int verify_copy(const struct log_copy *copy, const struct backup_log *log,
-                struct log_copied *out) MUST_CHECK;
+[[nodiscard]] int verify_copy(const struct log_copy *copy, const struct backup_log *log,
+                              struct log_copied *out);

@@ -34,10 +34,10 @@ static inline bool batches_have_aborted(const struct batches *b)
 /* `read` must stay valid. */
 void batches_begin(struct batches *b, const struct partition_read *read);
 /* Returns 1 and the next batch, 0 at the end, or -errno. */
-int batches_next(struct batches *b, struct share_batch *batch) MUST_CHECK;
+[[nodiscard]] int batches_next(struct batches *b, struct share_batch *batch);
 /* Reads the current batch whole, and checks its checksum. 0 or -errno. */
-int batches_load(const struct batches *b, struct buffer *bytes) MUST_CHECK;
+[[nodiscard]] int batches_load(const struct batches *b, struct buffer *bytes);
 
 /* Reads the range of a take, and calls share_trim(). */
-bool batches_trim(const struct file_range *range, const struct share_take *take,
-                  struct buffer *out) MUST_CHECK;
+[[nodiscard]] bool batches_trim(const struct file_range *range, const struct share_take *take,
+                                struct buffer *out);

@@ -40,7 +40,7 @@ struct queue_wait {
  *   ERR_UNKNOWN_TOPIC_OR_PARTITION  the queue has not begun to serve
  *   ERR_NOT_LEADER_OR_FOLLOWER      it has ended */
 enum error_code queue_acknowledge(struct queue *q, const struct share_acks *acks,
-                                  struct queue_wait *w, const char **reason) MUST_CHECK;
+                                  struct queue_wait *w, const char **reason);
 /* Calls share_release_all(), unless the locks have passed to the next leader. */
 void queue_release(struct queue *q, uint64_t holder, bool clean);
 
@@ -100,4 +100,4 @@ struct queue_got {
 /* Acquires records. If there are none, the seat joins the wait list. Errors are those of the
  * log. */
 enum error_code queue_take(struct queue *q, struct queue_seat *seat, const struct queue_ask *ask,
-                           struct queue_got *got) MUST_CHECK;
+                           struct queue_got *got);

@@ -141,7 +141,7 @@ struct replica *queue_replica(const struct queue *q);
 struct replica_read queue_read_at(const struct queue *q, int64_t offset) HOLDS(q->lock);
 void queue_saw_log(struct queue *q, const struct partition_read *read) HOLDS(q->lock);
 /* Learns where the log starts and ends. */
-enum error_code queue_see_log(struct queue *q) HOLDS(q->lock) MUST_CHECK;
+enum error_code queue_see_log(struct queue *q) HOLDS(q->lock);
 /* Whether the log has had a batch at or after this offset, when it was last seen. */
 bool queue_log_has(const struct queue *q, int64_t offset) HOLDS(q->lock);
 /* A read at this offset had no batch, although it was allowed one of any size. */

@@ -82,4 +82,4 @@ void queues_redrive(struct queues *s, const struct queues_redrive *redrive);
  * turn at the group's coordinator, and renews it before each step. *had: this one has had the turn
  * without a break. ERR_OPERATION_NOT_ATTEMPTED: another one has it. Any thread. */
 enum error_code queues_redrive_turn(struct queues *s, struct slice group, int64_t turn, bool ends,
-                                    bool *had) MUST_CHECK;
+                                    bool *had);

@@ -48,7 +48,7 @@ int64_t sessions_count(struct sessions *ss);
  *   ERR_SHARE_SESSION_NOT_FOUND, ERR_INVALID_SHARE_SESSION_EPOCH
  *   ERR_SHARE_SESSION_LIMIT_REACHED  there are too many, or the payer has no memory left */
 enum error_code sessions_begin(struct sessions *ss, const struct session_request *in,
-                               struct arena *arena, struct session_view *out) MUST_CHECK;
+                               struct arena *arena, struct session_view *out);
 /* Ends a fetch. The next one gets `turn` in its view. */
 void sessions_leave(struct sessions *ss, const struct session_request *in, int32_t turn);
 

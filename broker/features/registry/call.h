@@ -33,7 +33,7 @@ void registry_call_deinit(struct registry_call *c);
  * a few errors. It holds its thread, for which no other call has work then. Not on a NET thread. */
 void registry_call_await_start(struct registry_call *c);
 /* Begins a new decision, on the newest image. It fails if this node cannot serve now. */
-bool registry_call_look(struct registry_call *c) MUST_CHECK;
+[[nodiscard]] bool registry_call_look(struct registry_call *c);
 /* Takes it from there. Not on a NET thread. */
 void registry_call_run(struct registry_call *c);
 /* Answers with the decision as it is. */

@@ -11,10 +11,10 @@ struct draft {
 };
 
 /* An import keeps its text. The caller frees out->parsed, also after an error. */
-bool draft_read(struct decision *d, bool imports, struct draft *out) MUST_CHECK;
+[[nodiscard]] bool draft_read(struct decision *d, bool imports, struct draft *out);
 /* Refuses a flaw, unless the subject allows it and records can be read. Ask only after the look-up:
  * producers must still find what was imported. */
-bool draft_is_valid(struct decision *d, const struct draft *draft) MUST_CHECK;
+[[nodiscard]] bool draft_is_valid(struct decision *d, const struct draft *draft);
 /* Computes the GUID as Confluent's registry does. Call it when the metadata is final. */
 void draft_set_guid(struct draft *draft);
 

@@ -36,7 +36,7 @@ bool registry_may_read(const struct registry *r, const struct image *img, const 
  * some seconds. Callers share one command. done() runs on any thread, perhaps within this call, and
  * should only pass the work on. */
 void registry_catch_up(struct registry *r, void (*done)(void *arg, bool current), void *arg);
-bool registry_catch_up_wait(struct registry *r) MUST_CHECK; /* it waits */
+[[nodiscard]] bool registry_catch_up_wait(struct registry *r); /* it waits */
 
 /* --- Parsed schemas, in a cache of schema.registry.cache.bytes --- */
 

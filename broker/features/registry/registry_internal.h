@@ -59,6 +59,6 @@ void schema_imports_add(struct schema_imports *all, struct slice name, struct sl
 struct schema *schema_imports_parse(struct schema_imports *all, struct slice text, bool is_stored);
 
 /* port.c */
-int registry_port_start(struct registry *r) MUST_CHECK;
+[[nodiscard]] int registry_port_start(struct registry *r);
 void registry_port_stop(struct registry_port *p); /* NULL is allowed in both */
 void registry_port_free(struct registry_port *p);

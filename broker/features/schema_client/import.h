@@ -30,7 +30,7 @@ struct sr_contents {
 
 /* It takes four requests for each subject, and one for each version. The mode of the whole registry
  * is left out: a source is made read-only for a move, and its successor must not be. */
-bool sr_contents_read(struct sr_session *s, struct sr_contents *out) MUST_CHECK;
+[[nodiscard]] bool sr_contents_read(struct sr_session *s, struct sr_contents *out);
 
 /* In a plan they come in this order. */
 enum sr_action {
@@ -60,7 +60,7 @@ struct sr_plan sr_plan_make(struct arena *arena, const struct sr_contents *sourc
                             const struct sr_contents *target);
 void sr_plan_deinit(struct sr_plan *plan);
 
-bool sr_step_take(struct sr_session *target, const struct sr_step *step) MUST_CHECK;
+[[nodiscard]] bool sr_step_take(struct sr_session *target, const struct sr_step *step);
 /* After the steps. Records may carry ids that were left out, or that the source has deleted. So the
  * target's new ids jump ahead in each context whose highest id it lacks. */
-bool sr_ids_reserve(struct sr_session *target, const struct sr_contents *source) MUST_CHECK;
+[[nodiscard]] bool sr_ids_reserve(struct sr_session *target, const struct sr_contents *source);

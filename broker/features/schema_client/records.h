@@ -38,13 +38,13 @@ struct sr_encoder {
 
 /* It refuses a schema whose id the topic's readers would take for another one, unless `subject`
  * names its context. */
-bool sr_encoder_open(struct sr_encoder *e, struct sr_session *s, struct slice subject,
-                     int32_t version) MUST_CHECK;
+[[nodiscard]] bool sr_encoder_open(struct sr_encoder *e, struct sr_session *s, struct slice subject,
+                                   int32_t version);
 void sr_encoder_close(struct sr_encoder *e);
 /* Replaces JSON by the id and the body, which are valid until the next call. Null stays, and a
  * closed encoder changes nothing. Returns false with a sentence in e->why. `message` is that of
  * sr_decode(), or null; e->message counts before it. */
-bool sr_encode(struct sr_encoder *e, struct slice message, struct slice *bytes) MUST_CHECK;
+[[nodiscard]] bool sr_encode(struct sr_encoder *e, struct slice message, struct slice *bytes);
 /* Removes the headers that name a schema for this part, since readers would prefer them to the new
  * id. Returns how many there were. */
 int32_t sr_headers_drop(struct buffer *headers, enum sr_part part);

@@ -23,8 +23,8 @@ bool sr_setting_is_known(const char *key);
 bool sr_settings_inherit_login(const struct settings *s);
 
 /* Reads certificates once, and borrows nothing. Returns NULL after adding a sentence to `why`. */
-struct sr_remote *sr_remote_new(const struct settings *s, struct sr_remote_options options,
-                                struct buffer *why) MUST_CHECK;
+[[nodiscard]] struct sr_remote *sr_remote_new(const struct settings *s,
+                                              struct sr_remote_options options, struct buffer *why);
 void sr_remote_free(struct sr_remote *r); /* NULL is allowed */
 /* Several threads may use it. A request may arrive twice. */
 struct sr_client sr_remote_client(struct sr_remote *r);

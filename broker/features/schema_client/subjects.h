@@ -29,8 +29,8 @@ struct slice sr_context_of(struct slice subject);
 struct slice sr_referred(struct arena *arena, struct slice from, const struct sr_reference *r);
 
 /* Returns false unless `map`, which may be NULL, has a schema. */
-bool sr_version_read(struct arena *arena, const struct json *map,
-                     struct sr_version *out) MUST_CHECK;
+[[nodiscard]] bool sr_version_read(struct arena *arena, const struct json *map,
+                                   struct sr_version *out);
 void sr_version_write(const struct sr_version *v, struct buffer *out);
 void sr_references_write(const struct sr_version *v, struct buffer *out);
 const struct json *sr_version_post(struct sr_session *s, const char *path,
@@ -39,11 +39,11 @@ const struct json *sr_version_post(struct sr_session *s, const char *path,
 /* With `deleted`, these three also find what is softly deleted. Both lists are sorted. */
 struct slice *sr_subjects(struct sr_session *s, bool deleted, size_t *count);
 int32_t *sr_versions(struct sr_session *s, struct slice subject, bool deleted, size_t *count);
-bool sr_version_get(struct sr_session *s, struct slice subject, int32_t version, bool deleted,
-                    struct sr_version *out) MUST_CHECK;
+[[nodiscard]] bool sr_version_get(struct sr_session *s, struct slice subject, int32_t version,
+                                  bool deleted, struct sr_version *out);
 /* `id` is a number or a GUID. By the subject, which may be null, the registry finds the context. */
-bool sr_schema_get(struct sr_session *s, struct slice id, struct slice subject,
-                   struct sr_version *out) MUST_CHECK;
+[[nodiscard]] bool sr_schema_get(struct sr_session *s, struct slice id, struct slice subject,
+                                 struct sr_version *out);
 
 /* Gets all references, too. The caller frees the result. */
-struct schema *sr_parse(struct sr_session *s, const struct sr_version *v) MUST_CHECK;
+[[nodiscard]] struct schema *sr_parse(struct sr_session *s, const struct sr_version *v);

@@ -9,8 +9,8 @@ struct restore_points;
 struct tiers;
 
 /* Checks the key, if there is one. 0, or -EINVAL after logging it. */
-int restore_points_check(const struct config *c) MUST_CHECK;
+[[nodiscard]] int restore_points_check(const struct config *c);
 /* 0, or -errno after logging it. *out stays NULL without the key. */
-int restore_points_start(struct tiers *t, struct restore_points **out) MUST_CHECK;
+[[nodiscard]] int restore_points_start(struct tiers *t, struct restore_points **out);
 /* Call it after the store was stopped. It frees them. NULL is allowed. */
 void restore_points_stop(struct restore_points *p);

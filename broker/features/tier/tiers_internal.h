@@ -58,9 +58,9 @@ struct tiers {
 void tiers_wake(struct tiers *t); /* any thread */
 struct tier_options tiers_options(struct tiers *t, const struct image *img);
 const char *tiers_log_dir(const struct tiers *t); /* the first one that works */
-enum error_code tiers_submit(struct tiers *t, struct buffer *command) MUST_CHECK;
+enum error_code tiers_submit(struct tiers *t, struct buffer *command);
 /* Commits a setting of TIER_RESOURCE. */
-enum error_code tiers_set(struct tiers *t, const char *name, int64_t number) MUST_CHECK;
+enum error_code tiers_set(struct tiers *t, const char *name, int64_t number);
 /* Notes how a job ended that needed the store. Returns true if its failure is to be logged. */
 bool tiers_note(struct tiers *t, const struct tier_outcome *outcome) HOLDS(t->lock);
 
@@ -72,8 +72,8 @@ void schedule_deinit(struct tiers *t);
 void ownership_tend(struct tiers *t, const struct image *before, const struct image *img);
 void ownership_note(struct tiers *t, enum rival rival, bool is_there) HOLDS(t->lock);
 /* Looks for a later generation, and notes the result. -EPERM: there is one. */
-int ownership_check(struct tiers *t, const struct tier_options *options,
-                    struct tier_outcome *outcome) MUST_CHECK;
+[[nodiscard]] int ownership_check(struct tiers *t, const struct tier_options *options,
+                                  struct tier_outcome *outcome);
 /* A rival counts as a failure of the store. */
 void ownership_status(struct tiers *t, struct tiers_status *out) HOLDS(t->lock);
 

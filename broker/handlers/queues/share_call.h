@@ -37,8 +37,8 @@ struct share_call {
 };
 
 /* Checks the feature, the ids and the ACL of the group. If it returns true, it has answered. */
-bool share_call_refuses(struct request *req, struct slice group, struct slice member,
-                        struct slice *message) ON(NET) MUST_CHECK;
+[[nodiscard]] bool share_call_refuses(struct request *req, struct slice group, struct slice member,
+                                      struct slice *message) ON(NET);
 /* Answers with this error alone. */
 void share_call_fail(struct request *req, enum error_code err, const char *reason,
                      struct slice *message) ON(NET);
@@ -47,7 +47,7 @@ void share_call_fail(struct request *req, enum error_code err, const char *reaso
 void share_call_init(struct share_call *c, struct request *req, const struct share_topic *topics,
                      int32_t topics_count);
 /* Calls sessions_begin(). A fetch adds the named partitions to its session. */
-enum error_code share_call_begin(struct share_call *c) ON(NET) MUST_CHECK;
+enum error_code share_call_begin(struct share_call *c) ON(NET);
 /* Applies the acknowledgements. If the session was closed, it releases the member's other records.
  * stored() runs when the named partitions have their errors, also if the client has left. */
 void share_call_acknowledge(struct share_call *c, void (*stored)(struct request *req)) ON(NET);
@@ -59,7 +59,7 @@ struct share_place {
 };
 /* Errors: the topic or the partition is unknown, or the client may not read it. */
 enum error_code share_call_place(const struct share_call *c, struct session_partition id,
-                                 struct share_place *out) ON(NET) MUST_CHECK;
+                                 struct share_place *out) ON(NET);
 
 /* Returns the leader that an answer names with this error, or zeros. It may replace req->image. */
 struct current_leader share_call_hint(struct share_call *c, struct session_partition id,

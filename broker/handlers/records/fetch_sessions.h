@@ -106,12 +106,12 @@ struct fetch_terms {
  *   ERR_FETCH_SESSION_TOPIC_ID_ERROR */
 enum error_code fetch_sessions_begin(struct fetch_sessions *fs, const struct fetch_request *in,
                                      const struct fetch_terms *terms, int64_t now_ms,
-                                     struct arena *arena, struct fetch_plan *plan) MUST_CHECK;
+                                     struct arena *arena, struct fetch_plan *plan);
 
 /* Makes the next plan of a stream, in place of the one that was answered. *plan is a copy of that
  * one. The errors are those of fetch_sessions_begin(). */
 enum error_code fetch_sessions_go_on(struct fetch_sessions *fs, struct arena *arena,
-                                     struct fetch_plan *plan) MUST_CHECK;
+                                     struct fetch_plan *plan);
 
 /* Adds the partitions to an incremental plan whose watches have fired since. Returns a reference to
  * the session's watcher, or NULL if fetch_sessions_end() is going to fail. */
@@ -137,4 +137,4 @@ struct fetch_news {
  * request used the session meanwhile, or if the session was evicted. */
 enum error_code fetch_sessions_end(struct fetch_sessions *fs, const struct fetch_plan *plan,
                                    struct fetch_news *news, bool follower, int64_t now_ms,
-                                   int32_t *session_id) MUST_CHECK;
+                                   int32_t *session_id);

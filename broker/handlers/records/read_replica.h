@@ -19,7 +19,7 @@ struct read_near {
 
 /* Returns -EINVAL, after logging it, if replica.selector.class names a class that is not built
  * in. */
-int read_replica_check(const struct config *c) MUST_CHECK;
+[[nodiscard]] int read_replica_check(const struct config *c);
 /* Returns true if replica.selector.class is the rack-aware selector. */
 bool read_replica_is_selected(const struct config *c);
 /* Returns the live brokers in the client's rack that it can reach through the listener it uses.

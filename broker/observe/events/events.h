@@ -12,7 +12,7 @@ struct events;
 /* From now on events are queued, also those of log lines (from_log.h). */
 struct events *events_new(int32_t node_id);
 /* Starts the thread, which takes the table over. 0 or -errno. */
-int events_start(struct events *e, struct events_table *table) MUST_CHECK;
+[[nodiscard]] int events_start(struct events *e, struct events_table *table);
 /* Writes what is queued. Later events are dropped. */
 void events_stop(struct events *e);
 /* Call it after all other threads have ended. */

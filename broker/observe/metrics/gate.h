@@ -11,4 +11,4 @@ struct gate;
 struct gate *gate_new(const struct config *config);
 void gate_free(struct gate *g);
 /* Ends the answer with 401 and returns true, unless the request has the right password. */
-bool gate_refuses(struct gate *g, struct answer *a) ON(NET) MUST_CHECK;
+[[nodiscard]] bool gate_refuses(struct gate *g, struct answer *a) ON(NET);

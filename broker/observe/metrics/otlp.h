@@ -14,5 +14,5 @@
  * Prometheus, until limit_bytes is reached. *count is the number of all metrics, including those
  * that did not fit. `labels` is the start of each line's labels, already formatted. Returns 0, or
  * -EBADMSG if the data is not valid. */
-int otlp_to_text(struct slice data, struct slice labels, size_t limit_bytes, struct buffer *out,
-                 int *count) MUST_CHECK;
+[[nodiscard]] int otlp_to_text(struct slice data, struct slice labels, size_t limit_bytes,
+                               struct buffer *out, int *count);

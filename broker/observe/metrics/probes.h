@@ -15,6 +15,6 @@ struct probes *probes_new(const struct services *from, bool is_broker);
 /* The node accepts clients now. Any thread. */
 void probes_started(struct probes *p);
 /* Returns false if the path is none of the two. */
-bool probes_serve(struct probes *p, struct answer *a) ON(NET) MUST_CHECK;
+[[nodiscard]] bool probes_serve(struct probes *p, struct answer *a) ON(NET);
 /* Call it after the network threads have ended. */
 void probes_free(struct probes *p);

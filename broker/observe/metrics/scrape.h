@@ -18,6 +18,6 @@ struct scrapes;
 /* `thread` is the one of the HTTP port. */
 struct scrapes *scrapes_new(const struct services *from, struct net_thread *thread);
 /* Returns false if the path is none of those above. */
-bool scrapes_serve(struct scrapes *all, struct answer *a) ON(NET) MUST_CHECK;
+[[nodiscard]] bool scrapes_serve(struct scrapes *all, struct answer *a) ON(NET);
 /* Ends the scrapes that are under way. It must not be called on a network thread. */
 void scrapes_free(struct scrapes *all);

@@ -49,8 +49,7 @@ void telemetry_free(struct telemetry *t);
 /* Returns THROTTLING_QUOTA_EXCEEDED if the client asks again before its interval is over. */
 enum error_code telemetry_subscribe(struct telemetry *t, const struct image *img,
                                     const struct telemetry_client *client, int64_t now_ms,
-                                    struct telemetry_subscription *out,
-                                    struct arena *arena) MUST_CHECK;
+                                    struct telemetry_subscription *out, struct arena *arena);
 
 /* Errors:
  *
@@ -61,11 +60,11 @@ enum error_code telemetry_subscribe(struct telemetry *t, const struct image *img
  *   INVALID_RECORD               the data is not valid, or too large when it is decompressed */
 enum error_code telemetry_push(struct telemetry *t, const struct image *img,
                                const struct telemetry_client *client,
-                               const struct telemetry_push *push, int64_t now_ms) MUST_CHECK;
+                               const struct telemetry_push *push, int64_t now_ms);
 
 /* The latest metrics of the clients that are active now, in the text format of Prometheus. The
  * caller frees the page with free(). */
 struct telemetry_page *telemetry_page_new(struct telemetry *t);
 /* Writes further clients until `out` has piece_bytes. Returns true when all are written. */
-bool telemetry_page_write(struct telemetry_page *page, int64_t now_ms, size_t piece_bytes,
-                          struct buffer *out) MUST_CHECK;
+[[nodiscard]] bool telemetry_page_write(struct telemetry_page *page, int64_t now_ms,
+                                        size_t piece_bytes, struct buffer *out);

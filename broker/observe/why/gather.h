@@ -32,8 +32,7 @@ struct gathering {
 
 /* Checks the client's rights, asks, calls fill() and answers the request. After an error the
  * caller answers it. ERR_INVALID_REQUEST: the cursor is malformed. */
-enum error_code gather_begin(const struct gathering *wanted, struct slice cursor)
-    ON(NET) MUST_CHECK;
+enum error_code gather_begin(const struct gathering *wanted, struct slice cursor) ON(NET);
 
 /* Answers the NodeFacts of another node. */
 void gather_answer(const struct services *parts, struct request *req) ON(NET);

@@ -24,7 +24,7 @@ struct merge {
 };
 
 /* Sets the direction and the positions. An empty cursor changes nothing. 0 or -EINVAL. */
-int merge_cursor_read(struct merge *m, struct slice cursor) MUST_CHECK;
+[[nodiscard]] int merge_cursor_read(struct merge *m, struct slice cursor);
 /* Returns the question for one node. */
 struct node_facts_request merge_question(const struct merge *m, const struct merge_source *s,
                                          struct node_facts_request question);

@@ -21,4 +21,5 @@ static inline bool visibility_allows(struct visibility s, enum acl_resource reso
 enum acl_resource visibility_resource(struct slice resource, struct slice *name);
 
 /* Takes out of the row what the client may not see. Returns false if that is the whole row. */
-bool visibility_reduce(struct visibility s, struct arena *arena, struct events_row *row) MUST_CHECK;
+[[nodiscard]] bool visibility_reduce(struct visibility s, struct arena *arena,
+                                     struct events_row *row);

@@ -53,12 +53,12 @@ struct why_offsets {
 };
 
 /* These return an error if nothing is known of the subject. `partition` -1 means all. */
-enum error_code why_topic(struct why *w, struct slice name, int32_t partition) MUST_CHECK;
+enum error_code why_topic(struct why *w, struct slice name, int32_t partition);
 /* `pending` are the offsets that open transactions have for the group. */
 enum error_code why_group(struct why *w, struct slice name, struct why_offsets committed,
-                          struct why_offsets pending) MUST_CHECK;
-enum error_code why_broker(struct why *w, int32_t id) MUST_CHECK;
-enum error_code why_drain(struct why *w, int32_t id) MUST_CHECK;
+                          struct why_offsets pending);
+enum error_code why_broker(struct why *w, int32_t id);
+enum error_code why_drain(struct why *w, int32_t id);
 
 /* --- For the rules --- */
 

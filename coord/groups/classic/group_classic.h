@@ -199,11 +199,11 @@ void group_classic_sync(struct group_classic *g, const struct group_sync *in, in
 
 enum error_code group_classic_heartbeat(struct group_classic *g, struct slice member_id,
                                         struct slice instance_id, int32_t generation,
-                                        int64_t now_ms) MUST_CHECK;
+                                        int64_t now_ms);
 
 /* Removes one member. Call group_classic_left() once after all that leave together. */
 enum error_code group_classic_leave(struct group_classic *g, struct slice member_id,
-                                    struct slice instance_id, struct group_effects *fx) MUST_CHECK;
+                                    struct slice instance_id, struct group_effects *fx);
 void group_classic_left(struct group_classic *g, int64_t now_ms, struct group_effects *fx);
 
 /* Checks whether this member may commit offsets. The call also keeps its session alive. A
@@ -211,7 +211,7 @@ void group_classic_left(struct group_classic *g, int64_t now_ms, struct group_ef
  * group. */
 enum error_code group_classic_check_commit(struct group_classic *g, struct slice member_id,
                                            struct slice instance_id, int32_t generation,
-                                           int64_t now_ms) MUST_CHECK;
+                                           int64_t now_ms);
 
 /* The result of a write. */
 void group_classic_persisted(struct group_classic *g, uint64_t number, enum error_code err,
@@ -270,5 +270,5 @@ bool group_offset_expired(const struct group_classic *g, int64_t since_ms,
 void group_classic_encode(const struct group_classic *g, int64_t time_ms, struct buffer *out);
 /* Decodes into an initialized, empty group. Returns 0, or -EBADMSG; then the group is empty
  * again. */
-int group_classic_decode(struct group_classic *g, struct slice blob, int64_t now_ms,
-                         int64_t *time_ms) MUST_CHECK;
+[[nodiscard]] int group_classic_decode(struct group_classic *g, struct slice blob, int64_t now_ms,
+                                       int64_t *time_ms);

@@ -65,8 +65,7 @@ void group_sync_reset(struct group_classic *g, enum error_code err, struct group
 /* --- Checks of members (group_classic.c) --- */
 
 enum error_code group_member_check(const struct group_classic *g, struct slice id,
-                                   struct slice instance_id,
-                                   struct group_member **member) MUST_CHECK;
+                                   struct slice instance_id, struct group_member **member);
 void group_member_alive(struct group_member *m, int64_t now_ms);
 /* Removes the member. Call group_classic_left() afterwards. */
 void group_member_drop(struct group_classic *g, struct group_member *m, enum error_code err,

@@ -165,20 +165,20 @@ void group_consumer_sync(struct group_consumer *g, const struct group_sync *in,
                          const struct consumer_event *event, struct group_effects *fx);
 enum error_code group_consumer_heartbeat_classic(struct group_consumer *g, struct slice id,
                                                  struct slice instance_id, int32_t generation,
-                                                 const struct consumer_event *event) MUST_CHECK;
+                                                 const struct consumer_event *event);
 /* Call group_consumer_left() once after all that leave together, if at least one did. */
 enum error_code group_consumer_leave_classic(struct group_consumer *g, struct slice id,
-                                             struct slice instance_id,
-                                             struct group_effects *fx) MUST_CHECK;
+                                             struct slice instance_id, struct group_effects *fx);
 void group_consumer_left(struct group_consumer *g, const struct consumer_event *event,
                          struct group_effects *fx);
 
 /* Takes over a classic group with its members into an initialized group. Members that wait for an
  * answer are told to join again. Returns 0. Returns -EBADMSG when the members are not consumers, or
  * when their assignor has data of its own. Then free this group and go on with the classic one. */
-int group_consumer_from_classic(struct group_consumer *g, struct group_classic *classic,
-                                const struct consumer_event *event,
-                                struct group_effects *fx) MUST_CHECK;
+[[nodiscard]] int group_consumer_from_classic(struct group_consumer *g,
+                                              struct group_classic *classic,
+                                              const struct consumer_event *event,
+                                              struct group_effects *fx);
 /* True when the group has members and all of them use the classic protocol. */
 bool group_consumer_is_classic_only(const struct group_consumer *g);
 /* True when all members have the same epoch and were told so. A classic group has one generation,
@@ -199,7 +199,7 @@ struct consumer_commit {
 /* Checks whether these offsets may be committed. A member that does not know its newest epoch yet
  * may still commit for partitions that it had in its older epoch and still has (KIP-1251). */
 enum error_code group_consumer_check_commit(const struct group_consumer *g,
-                                            const struct consumer_commit *in) MUST_CHECK;
+                                            const struct consumer_commit *in);
 /* If the member subscribes to the topic but does not have the partition, this returns what it has
  * given up, else NULL. The newest epoch does not prove that a member has a partition: a client may
  * report one as given up before its application has taken it, and read it afterwards. */
@@ -208,7 +208,7 @@ const struct given_up *group_consumer_lacks(const struct group_consumer *g, stru
 /* Checks whether the member may fetch offsets. A null id with epoch -1 is allowed for any
  * client. */
 enum error_code group_consumer_check_fetch(const struct group_consumer *g, struct slice member_id,
-                                           int32_t epoch) MUST_CHECK;
+                                           int32_t epoch);
 
 /* The result of a write. */
 void group_consumer_persisted(struct group_consumer *g, uint64_t number, struct group_effects *fx);
@@ -241,12 +241,13 @@ struct consumer_member *group_consumer_find(const struct group_consumer *g, stru
 /* Like those of a classic group. group_consumer_is_blob() tells which kind of group a blob has. */
 bool group_consumer_is_blob(struct slice blob);
 void group_consumer_encode(const struct group_consumer *g, int64_t time_ms, struct buffer *out);
-int group_consumer_decode(struct group_consumer *g, struct slice blob, int64_t now_ms,
-                          int64_t *time_ms) MUST_CHECK;
+[[nodiscard]] int group_consumer_decode(struct group_consumer *g, struct slice blob, int64_t now_ms,
+                                        int64_t *time_ms);
 /* Call it for each write. It sets out->head, ->whole and ->parts, in the arena: a part for each
  * member that has changed. Returns false if the group has fewer than members_min members, or is
  * very large. The caller then writes all of group_consumer_encode(). */
-bool group_consumer_encode_parts(struct group_consumer *g, int64_t time_ms, int32_t members_min,
-                                 struct arena *arena, struct put_group_parts *out) MUST_CHECK;
+[[nodiscard]] bool group_consumer_encode_parts(struct group_consumer *g, int64_t time_ms,
+                                               int32_t members_min, struct arena *arena,
+                                               struct put_group_parts *out);
 
 #define CONSUMER_MEMBERS(m, g) LIST_FOR_EACH (m, &(g)->members, struct consumer_member, link)

@@ -84,7 +84,7 @@ uint64_t consumer_hash(uint64_t hash, const void *data, size_t size);
 /* ERR_INVALID_REGULAR_EXPRESSION with a sentence in text. An empty pattern is valid and means
  * none. */
 enum error_code consumer_regex_check(const struct group_consumer *g, struct slice pattern,
-                                     char text[240]) MUST_CHECK;
+                                     char text[240]);
 /* Matches the members' expressions with the cluster's topics, where that was not done yet. */
 void consumer_regexes_follow(struct group_consumer *g, const struct consumer_event *event);
 bool consumer_regex_is_resolved(const struct group_consumer *g, const struct consumer_member *m);

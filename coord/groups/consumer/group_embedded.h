@@ -21,11 +21,12 @@ struct embedded_subscription {
 
 /* The slices point into the metadata, and the array lies in the arena. Returns 0, or -EBADMSG; then
  * nothing has to be freed. */
-int embedded_subscription_decode(struct slice metadata, const struct image *img,
-                                 struct arena *arena, struct embedded_subscription *out) MUST_CHECK;
+[[nodiscard]] int embedded_subscription_decode(struct slice metadata, const struct image *img,
+                                               struct arena *arena,
+                                               struct embedded_subscription *out);
 /* Appends to out; sort it afterwards. *custom is set when the assignment has data of the client's
  * own assignor. */
-int embedded_assignment_decode(struct slice assignment, const struct image *img,
-                               struct partition_set *out, bool *custom) MUST_CHECK;
+[[nodiscard]] int embedded_assignment_decode(struct slice assignment, const struct image *img,
+                                             struct partition_set *out, bool *custom);
 void embedded_assignment_encode(const struct partition_set *set, const struct image *img,
                                 int16_t version, struct buffer *out);

@@ -88,8 +88,8 @@ size_t group_share_bytes(const struct group_share *g);
 
 void group_share_encode(const struct group_share *g, int64_t time_ms, struct buffer *out);
 /* Decodes into an initialized group. Returns 0 or -EBADMSG. Either way the caller frees it. */
-int group_share_decode(struct group_share *g, struct slice blob, int64_t now_ms,
-                       int64_t *time_ms) MUST_CHECK;
+[[nodiscard]] int group_share_decode(struct group_share *g, struct slice blob, int64_t now_ms,
+                                     int64_t *time_ms);
 
 /* The assignor `simple`: sets the members' targets. Each partition gets as many members as it takes
  * to keep all busy. Members get equal numbers of partitions, and keep theirs where possible. If

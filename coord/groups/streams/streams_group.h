@@ -126,7 +126,7 @@ struct streams_heartbeat {
 
 /* Checks the fields of a heartbeat that do not depend on the group. */
 enum error_code streams_request_check(const struct streams_group_heartbeat_request *in,
-                                      struct arena *arena, struct slice *message) MUST_CHECK;
+                                      struct arena *arena, struct slice *message);
 /* Fills beat->out. A heartbeat that is refused changes nothing. */
 void streams_group_heartbeat(struct streams_group *g, struct streams_heartbeat *beat,
                              const struct consumer_event *event, struct group_effects *fx);
@@ -143,13 +143,13 @@ struct commit_offsets;
  * its older epoch and still has. `modern`: the request's version has member epochs. */
 enum error_code streams_group_check_commit(const struct streams_group *g, struct slice member_id,
                                            int32_t epoch, bool modern,
-                                           const struct commit_offsets *c) MUST_CHECK;
+                                           const struct commit_offsets *c);
 /* As group_consumer_lacks(). */
 const struct given_up *streams_group_lacks(const struct streams_group *g, struct slice member_id,
                                            const struct command_offset *row);
 /* A null id with epoch -1 is allowed for any client. */
 enum error_code streams_group_check_fetch(const struct streams_group *g, struct slice member_id,
-                                          int32_t epoch) MUST_CHECK;
+                                          int32_t epoch);
 bool streams_group_subscribes(const struct streams_group *g, struct slice topic);
 
 /* The name that Kafka uses. */
@@ -161,5 +161,5 @@ size_t streams_group_bytes(const struct streams_group *g);
 
 /* Like those of a classic group. The group to decode into has its `config`. */
 void streams_group_encode(const struct streams_group *g, int64_t time_ms, struct buffer *out);
-int streams_group_decode(struct streams_group *g, struct slice blob,
-                         const struct consumer_event *event, int64_t *time_ms) MUST_CHECK;
+[[nodiscard]] int streams_group_decode(struct streams_group *g, struct slice blob,
+                                       const struct consumer_event *event, int64_t *time_ms);

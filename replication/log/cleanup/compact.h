@@ -65,15 +65,15 @@ struct compaction *compaction_begin(struct log *log, const struct compact_option
                                     int64_t now_ms, int64_t high_watermark);
 /* Builds the map, without the lock. 0; -ECANCELED; -EBADMSG if the log is damaged; or another
  * -errno. */
-int compaction_map(struct compaction *c) MUST_CHECK;
+[[nodiscard]] int compaction_map(struct compaction *c);
 /* Writes the next group's new segment, without the lock. Returns 1 if it should be swapped in now,
  * 0 if no group is left, or -errno. It ends with -ENOSPC before the disk is full. */
-int compaction_clean(struct compaction *c) MUST_CHECK;
+[[nodiscard]] int compaction_clean(struct compaction *c);
 /* Swaps the new segment in. `log` is open. The lock is held, but may be released during the syncs,
  * for appends, reads and flushes. ERR_NONE is also returned if the
  * log has changed meanwhile: the round is then given up. After ERR_KAFKA_STORAGE_ERROR the round is
  * given up as well, and if the log has failed, its next opening finishes the swap. */
-enum error_code compaction_swap(struct compaction *c, struct log *log) MUST_CHECK;
+enum error_code compaction_swap(struct compaction *c, struct log *log);
 /* Ends a round and frees it. If the round was finished, it notes how far the log is clean. If it
  * found damage, the log is not compacted again. `log` is NULL if it was closed meanwhile; otherwise
  * the lock is held. */
@@ -81,4 +81,4 @@ void compaction_end(struct compaction *c, struct log *log, struct compact_stats 
 
 /* Finishes the swap that COMPACT_SWAP_FILE notes. Call it before the log's folder is listed. 0 or
  * -errno; -EBADMSG: segments are lost, and nothing was removed. */
-int compact_finish_swap(const struct fs *fs, const char *dir) MUST_CHECK;
+[[nodiscard]] int compact_finish_swap(const struct fs *fs, const char *dir);

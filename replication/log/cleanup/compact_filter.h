@@ -32,10 +32,11 @@ struct compact_filter {
 
 /* Appends what is kept of `batch` to `out`. *aborted is an entry for the new segment's transaction
  * index (producer id -1: none). 0, -EBADMSG or -ENOMEM. */
-int compact_filter_batch(struct compact_filter *f, struct slice batch, const struct batch_header *h,
-                         struct buffer *out, struct aborted_txn *aborted) MUST_CHECK;
+[[nodiscard]] int compact_filter_batch(struct compact_filter *f, struct slice batch,
+                                       const struct batch_header *h, struct buffer *out,
+                                       struct aborted_txn *aborted);
 /* Appends a marker whose transaction still has records here. It loses a delete horizon that another
  * log has given it, so that it gets its time once those records are gone. The errors are the
  * same. */
-int compact_filter_keep_marker(struct compact_filter *f, struct slice batch,
-                               const struct batch_header *h, struct buffer *out) MUST_CHECK;
+[[nodiscard]] int compact_filter_keep_marker(struct compact_filter *f, struct slice batch,
+                                             const struct batch_header *h, struct buffer *out);

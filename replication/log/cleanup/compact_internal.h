@@ -15,10 +15,10 @@ struct compact_note {
 
 /* The steps of a swap. Each returns 0 or -errno. *noted tells whether the note may be on disk.
  * After an error with a note, the new files must stay, and the log must be opened again. */
-int compact_swap_note(const struct fs *fs, const char *dir, const struct compact_note *note,
-                      bool *noted) MUST_CHECK;
+[[nodiscard]] int compact_swap_note(const struct fs *fs, const char *dir,
+                                    const struct compact_note *note, bool *noted);
 /* It changes only names, and syncs nothing. */
-int compact_swap_names(const struct fs *fs, const char *dir,
-                       const struct compact_note *note) MUST_CHECK;
+[[nodiscard]] int compact_swap_names(const struct fs *fs, const char *dir,
+                                     const struct compact_note *note);
 /* Removes the note. Without the step before, that cancels the swap. */
-int compact_swap_end(const struct fs *fs, const char *dir) MUST_CHECK;
+[[nodiscard]] int compact_swap_end(const struct fs *fs, const char *dir);

@@ -50,10 +50,10 @@ bool file_cache_spare(struct file_cache *cache);
 /* Takes over a file that was just opened, and is not in use. */
 void file_cache_add(struct file_cache *cache, struct cached_file *f, struct fs_file file);
 /* Opens the file if necessary, and keeps it open until file_cache_release(). 0 or -errno. */
-int file_cache_acquire(struct file_cache *cache, struct cached_file *f,
-                       const char *path) MUST_CHECK;
+[[nodiscard]] int file_cache_acquire(struct file_cache *cache, struct cached_file *f,
+                                     const char *path);
 /* Does the same if the file is open, so that the caller need not make the path. */
-bool file_cache_acquire_open(struct file_cache *cache, struct cached_file *f) MUST_CHECK;
+[[nodiscard]] bool file_cache_acquire_open(struct file_cache *cache, struct cached_file *f);
 void file_cache_release(struct file_cache *cache, struct cached_file *f);
 /* Closes the file, which is not in use. */
 void file_cache_remove(struct file_cache *cache, struct cached_file *f);
@@ -67,8 +67,8 @@ void file_cache_wrote(struct file_cache *cache, struct cached_file *f);
 void file_cache_write_back(struct file_cache *cache, struct cached_file *f);
 /* Makes sure that all bytes written so far are on disk. 0, or -errno if any sync of the file has
  * ever failed. */
-int file_cache_settle(struct file_cache *cache, struct cached_file *f) MUST_CHECK;
+[[nodiscard]] int file_cache_settle(struct file_cache *cache, struct cached_file *f);
 /* Notes an error as if a sync had failed with it. */
 void file_cache_fail(struct file_cache *cache, struct cached_file *f, int err);
 /* Returns that error, without a sync. */
-int file_cache_error(struct file_cache *cache, const struct cached_file *f) MUST_CHECK;
+[[nodiscard]] int file_cache_error(struct file_cache *cache, const struct cached_file *f);

@@ -100,27 +100,27 @@ int fs_error_final(int err);
 /* For small files such as checkpoints. fs_read_text() returns the whole content with a final NUL,
  * on the heap; the caller frees it. -EFBIG above size_max. fs_write_text() writes a temporary file,
  * syncs it and renames it, so that a crash leaves either the old or the new content. */
-int fs_read_text(const struct fs *fs, const char *path, char **text, size_t size_max) MUST_CHECK;
-int fs_write_text(const struct fs *fs, const char *path, const char *text) MUST_CHECK;
+[[nodiscard]] int fs_read_text(const struct fs *fs, const char *path, char **text, size_t size_max);
+[[nodiscard]] int fs_write_text(const struct fs *fs, const char *path, const char *text);
 /* Like fs_write_text(), but without a sync. After a power cut the file may be missing or torn.
  * Otherwise it has the old or the new content. */
-int fs_replace_text(const struct fs *fs, const char *path, const char *text) MUST_CHECK;
+[[nodiscard]] int fs_replace_text(const struct fs *fs, const char *path, const char *text);
 /* Writes the file in place and without a sync. After a power cut it may be missing, empty or
  * torn. */
-int fs_put_text(const struct fs *fs, const char *path, const char *text) MUST_CHECK;
+[[nodiscard]] int fs_put_text(const struct fs *fs, const char *path, const char *text);
 /* The same, but syncs the file, though not its folder. */
-int fs_put_synced_text(const struct fs *fs, const char *path, const char *text) MUST_CHECK;
+[[nodiscard]] int fs_put_synced_text(const struct fs *fs, const char *path, const char *text);
 /* Creates a real folder and those above it, durably. Folders that exist stay as they are. */
-int fs_make_path(const char *dir, unsigned mode) MUST_CHECK;
+[[nodiscard]] int fs_make_path(const char *dir, unsigned mode);
 /* Syncs a file that is given by its path. */
-int fs_sync_path(const struct fs *fs, const char *path) MUST_CHECK;
+[[nodiscard]] int fs_sync_path(const struct fs *fs, const char *path);
 /* Returns 0 if the file exists, -ENOENT if not, or another -errno if that is unknown. */
 int fs_find_file(const struct fs *fs, const char *path);
 
 /* Returns the folder of a path; "." if the path has none. */
 void fs_folder_of(const char *path, char folder[FS_PATH_MAX]);
 /* Writes one piece with fs->write(). */
-int fs_write_at(const struct fs *fs, struct fs_file file, const void *data, size_t size,
-                int64_t position) MUST_CHECK;
+[[nodiscard]] int fs_write_at(const struct fs *fs, struct fs_file file, const void *data,
+                              size_t size, int64_t position);
 /* Calls fs->write_out(), if there is one. */
 void fs_write_out(const struct fs *fs, struct fs_file file, int64_t position, int64_t size);

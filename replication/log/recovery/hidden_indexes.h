@@ -11,10 +11,10 @@
 #include "replication/log/log_parts.h"
 
 /* Hides the offset indexes of the closed segments, durably. */
-int hidden_indexes_hide(struct log *log, size_t first, size_t end) MUST_CHECK;
+[[nodiscard]] int hidden_indexes_hide(struct log *log, size_t first, size_t end);
 /* Stores the indexes and summaries of the segments that are closed or hidden. If the disk is full,
  * some entries stay in memory. That is no error, but their segment's offset index is hidden. */
-int hidden_indexes_store(struct log *log, size_t first, size_t end) MUST_CHECK;
+[[nodiscard]] int hidden_indexes_store(struct log *log, size_t first, size_t end);
 /* Syncs the indexes, because no flush may do that. Then it gives the offset indexes their names
  * back, where no entries are left in memory. */
-int hidden_indexes_show(struct log *log, size_t first, size_t end) MUST_CHECK;
+[[nodiscard]] int hidden_indexes_show(struct log *log, size_t first, size_t end);

@@ -26,7 +26,7 @@ void index_audit_init(struct index_audit *a, struct segment *seg);
 void index_audit_deinit(struct index_audit *a);
 /* These take no lock. index_audit_load() returns 0, or the -errno of a shortage. `batch` may be
  * empty unless it is a control batch. */
-int index_audit_load(struct index_audit *a) MUST_CHECK;
+[[nodiscard]] int index_audit_load(struct index_audit *a);
 void index_audit_batch(struct index_audit *a, int64_t position, const struct batch_header *h,
                        struct slice batch);
 void index_audit_end(struct index_audit *a);
@@ -34,16 +34,16 @@ void index_audit_end(struct index_audit *a);
 /* Writes the offset index and the time index of a closed segment's first `size` bytes under other
  * names. Takes no lock. *made gets them; the caller passes it to segment_unref(), also after an
  * error. 0 or -errno. */
-int index_rebuild(const struct segment *seg, int64_t size, int32_t interval_bytes,
-                  struct segment **made) MUST_CHECK;
+[[nodiscard]] int index_rebuild(const struct segment *seg, int64_t size, int32_t interval_bytes,
+                                struct segment **made);
 /* Puts them into place. The log's lock is held. 0 or -errno. */
-int index_rebuild_swap(struct log *log, struct segment *seg, const struct segment *made) MUST_CHECK;
+[[nodiscard]] int index_rebuild_swap(struct log *log, struct segment *seg,
+                                     const struct segment *made);
 
 /* Builds the producer state and the transaction indexes again, from this segment on. It reads all
  * headers from there. The log's lock is held. On a full disk the entries stay in memory. After an
  * error the log has failed. */
-enum error_code log_replay_from(struct log *log, const struct segment *seg,
-                                int64_t now_ms) MUST_CHECK;
+enum error_code log_replay_from(struct log *log, const struct segment *seg, int64_t now_ms);
 /* Writes the entries of a closed segment that a full disk has left in memory, if there is room now.
  * The log's lock is held. After an error the log has failed. */
-enum error_code log_finish_indexes(struct log *log, const struct segment *seg) MUST_CHECK;
+enum error_code log_finish_indexes(struct log *log, const struct segment *seg);

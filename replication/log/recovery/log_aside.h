@@ -21,12 +21,12 @@ struct log_aside {
  * to keep.
  *   ERR_KAFKA_STORAGE_ERROR  the records are not safe: do not truncate */
 enum error_code log_set_aside(struct log *log, int64_t offset, struct log_aside how,
-                              char aside[FS_PATH_MAX]) MUST_CHECK;
+                              char aside[FS_PATH_MAX]);
 
 /* Makes a folder that nothing replaces, with the offset in its name, or takes such a one that is
  * empty. 0 or -errno. */
-int log_aside_make_at(const struct log *log, int64_t offset, char aside[FS_PATH_MAX]) MUST_CHECK;
+[[nodiscard]] int log_aside_make_at(const struct log *log, int64_t offset, char aside[FS_PATH_MAX]);
 
 /* Copies [position, end) of a file into a new file, and syncs that. 0 or -errno. */
-int log_copy_bytes(const struct fs *fs, struct fs_file from, int64_t position, int64_t end,
-                   const char *path) MUST_CHECK;
+[[nodiscard]] int log_copy_bytes(const struct fs *fs, struct fs_file from, int64_t position,
+                                 int64_t end, const char *path);

@@ -11,4 +11,4 @@
 
 /* Removes everything after `at` from the log's folder, durably. Only the files and log->has_loss
  * change: the caller brings log->segments up to date. 0 or -errno. */
-int log_cut_files(struct log *log, const struct log_place *at) MUST_CHECK;
+[[nodiscard]] int log_cut_files(struct log *log, const struct log_place *at);

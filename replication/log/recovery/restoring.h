@@ -32,10 +32,10 @@ struct restoring {
 enum restoring_state { RESTORING_VOID, RESTORING_WHOLE, RESTORING_LACKS_FILES };
 
 /* Returns the state of the folder, or -errno. It changes nothing. */
-int restoring_look(const struct restoring *r) MUST_CHECK;
+[[nodiscard]] int restoring_look(const struct restoring *r);
 /* Makes the mark, the new segments and the small files, if the layout counts. Returns the state
  * before that, or -errno. */
-int restoring_make_files(const struct restoring *r) MUST_CHECK;
+[[nodiscard]] int restoring_make_files(const struct restoring *r);
 /* Makes the epochs' file fit the batches, when those of the journal have been written. 0 or
  * -errno. */
-int restoring_make_epochs(const struct restoring *r) MUST_CHECK;
+[[nodiscard]] int restoring_make_epochs(const struct restoring *r);

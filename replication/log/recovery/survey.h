@@ -42,9 +42,9 @@ struct surveyed {
 };
 
 /* 0, -ECANCELED, or the -errno of a folder that cannot be read. */
-int survey_run(const struct survey *s, struct surveyed *out) MUST_CHECK;
+[[nodiscard]] int survey_run(const struct survey *s, struct surveyed *out);
 
 /* Whether a segment may begin at `next`, above the end of the one before. Apache Kafka's compaction
  * leaves such gaps. Millrace's does not, so in its own folders a segment is missing there. Returns
  * 1, 0 or -errno. */
-int survey_gap_is_whole(const struct survey *s, int64_t end_offset, int64_t next) MUST_CHECK;
+[[nodiscard]] int survey_gap_is_whole(const struct survey *s, int64_t end_offset, int64_t next);

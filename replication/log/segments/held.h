@@ -19,17 +19,17 @@ struct held_piece;
 
 /* Takes batches for the segment's end, in place of a write. Returns false if they are too large,
  * or if there is no memory for them. The log's lock is held. */
-bool held_append(struct segment *seg, const uint8_t *bytes, size_t size) MUST_CHECK;
+[[nodiscard]] bool held_append(struct segment *seg, const uint8_t *bytes, size_t size);
 /* Returns false unless memory has these bytes of the segment. The caller releases `out`. */
-bool held_read(struct segment *seg, int64_t position, int32_t size,
-               struct file_range *out) MUST_CHECK;
+[[nodiscard]] bool held_read(struct segment *seg, int64_t position, int32_t size,
+                             struct file_range *out);
 
 /* Returns the position from which the file lacks batches; INT64_MAX: it has all. */
 int64_t held_unwritten_from(struct segment *seg);
 
 /* Writes what the file lacks. held_end() also frees the piece. After an -errno the batches are
  * still held. */
-int held_write(struct segment *seg) MUST_CHECK;
-int held_end(struct segment *seg) MUST_CHECK;
+[[nodiscard]] int held_write(struct segment *seg);
+[[nodiscard]] int held_end(struct segment *seg);
 /* Frees the piece without a write, because nobody will read the segment again. */
 void held_drop(struct segment *seg);

@@ -49,39 +49,40 @@ void index_deinit(struct index *ix);
 void index_rename(struct index *ix, const char *path);
 /* A hidden index works as before, but its file's name ends with ".tmp", so a start removes it. This
  * renames the file and does not sync. A call without the lock may miss the file at that moment. */
-int index_set_hidden(struct index *ix, bool hidden) MUST_CHECK;
+[[nodiscard]] int index_set_hidden(struct index *ix, bool hidden);
 
 /* Reads what the file has. -ENOENT; -EBADMSG if it cannot be an index, because its size is no
  * multiple of an entry or its last entry is wrong. With `thorough`, all entries are read and their
  * order is checked. */
-int index_load(struct index *ix, bool thorough) MUST_CHECK;
+[[nodiscard]] int index_load(struct index *ix, bool thorough);
 
 /* Adds an entry. It is ignored unless its key and value are both larger than the last ones (in a
  * time index, the value may be equal). 0, or -errno if a full page could not be written: the entry
  * then stays in memory. */
-int index_append(struct index *ix, struct index_entry entry) MUST_CHECK;
+[[nodiscard]] int index_append(struct index *ix, struct index_entry entry);
 
 /* Writes the entries that are in memory; does not sync. */
-int index_store(struct index *ix) MUST_CHECK;
+[[nodiscard]] int index_store(struct index *ix);
 /* Syncs the file. Call index_store() before. Takes no lock, because path and fs are constant. */
-int index_sync(const struct index *ix) MUST_CHECK;
+[[nodiscard]] int index_sync(const struct index *ix);
 
 /* Finds the last entry with key <= `key`, or with value <= `value`. Returns 1 if there is one, 0,
  * or -errno. */
-int index_floor(const struct index *ix, int64_t key, struct index_entry *found) MUST_CHECK;
-int index_floor_value(const struct index *ix, int64_t value, struct index_entry *found) MUST_CHECK;
+[[nodiscard]] int index_floor(const struct index *ix, int64_t key, struct index_entry *found);
+[[nodiscard]] int index_floor_value(const struct index *ix, int64_t value,
+                                    struct index_entry *found);
 
 /* Reads the file's first `count` entries. index_entry_at() decodes one of them. These take no lock,
  * because they use only what is constant. */
-int index_read(const struct index *ix, int64_t count, uint8_t *bytes) MUST_CHECK;
+[[nodiscard]] int index_read(const struct index *ix, int64_t count, uint8_t *bytes);
 struct index_entry index_entry_at(const struct index *ix, const uint8_t *bytes, int64_t i);
 /* Takes over the file of `by`, whose entries are all stored. */
-int index_replace(struct index *ix, const struct index *by) MUST_CHECK;
+[[nodiscard]] int index_replace(struct index *ix, const struct index *by);
 
 /* Keeps only the entries with a value below `value_end`, in memory and in the file. The value is a
  * position in an offset index, and an offset in a time index. */
-int index_truncate(struct index *ix, int64_t value_end) MUST_CHECK;
+[[nodiscard]] int index_truncate(struct index *ix, int64_t value_end);
 /* Removes all entries and the file. The file is created again when something is stored. */
-int index_forget(struct index *ix) MUST_CHECK;
+[[nodiscard]] int index_forget(struct index *ix);
 
 int64_t index_size_bytes(const struct index *ix);

@@ -23,6 +23,6 @@ unsigned owed_files(const struct segment *seg);
 void owed_forget(struct segment *seg, unsigned files);
 /* Syncs what is owed. After fs_error_passes(), nothing has failed, and the call may be repeated.
  * After another error, all later syncs of the segment fail. */
-int owed_pay(struct segment *seg) MUST_CHECK;
+[[nodiscard]] int owed_pay(struct segment *seg);
 /* segment_settle(), and then owed_pay(). */
-int owed_settle(struct segment *seg) MUST_CHECK;
+[[nodiscard]] int owed_settle(struct segment *seg);

@@ -72,11 +72,11 @@ void segment_unref(struct segment *seg); /* `seg` may be NULL */
 
 /* Opens the log file (seg->log.file) if necessary, and keeps it open until segment_release(). It
  * has all batches then; after segment_keep_open() it may lack those that are held. */
-int segment_acquire(struct segment *seg) MUST_CHECK;
-int segment_keep_open(struct segment *seg) MUST_CHECK;
+[[nodiscard]] int segment_acquire(struct segment *seg);
+[[nodiscard]] int segment_keep_open(struct segment *seg);
 void segment_release(struct segment *seg);
 /* Acquires the file and takes a reference. segment_unpin() returns both, on any thread. */
-int segment_pin(struct segment *seg) MUST_CHECK;
+[[nodiscard]] int segment_pin(struct segment *seg);
 /* `owner` is a struct segment, so that this fits file_range.release. */
 void segment_unpin(void *owner);
 
@@ -87,22 +87,22 @@ int64_t segment_written_ms(const struct segment *seg);
 
 /* Creates an empty log file; -EEXIST if it exists. The indexes get their files with their first
  * page. */
-int segment_create(struct segment *seg) MUST_CHECK;
+[[nodiscard]] int segment_create(struct segment *seg);
 /* Makes the path of one of its files. `suffix` is for example ".log". */
 void segment_path(const struct segment *seg, const char *suffix, char path[FS_PATH_MAX]);
 
 /* Reads the header of the batch at `position`. Returns 1, 0 at the end of the whole batches,
  * -EBADMSG, or another -errno. */
-int segment_header_at(struct segment *seg, int64_t position, struct batch_header *h) MUST_CHECK;
+[[nodiscard]] int segment_header_at(struct segment *seg, int64_t position, struct batch_header *h);
 /* Reads a batch and checks its checksum. The segment is acquired. `chunk` has room for
  * SEGMENT_CRC_CHUNK bytes. 0, -EBADMSG, or another -errno. */
 #define SEGMENT_CRC_CHUNK (64 * 1024)
 #define SEGMENT_CRC_FROM  21 /* the checksum covers the batch from its attributes on */
-int segment_check_crc(const struct segment *seg, int64_t position, const struct batch_header *h,
-                      uint8_t *chunk) MUST_CHECK;
+[[nodiscard]] int segment_check_crc(const struct segment *seg, int64_t position,
+                                    const struct batch_header *h, uint8_t *chunk);
 /* Like segment_check_crc(), for a single batch of a segment that need not be acquired. */
-int segment_check_batch(struct segment *seg, int64_t position,
-                        const struct batch_header *h) MUST_CHECK;
+[[nodiscard]] int segment_check_batch(struct segment *seg, int64_t position,
+                                      const struct batch_header *h);
 
 struct segment_bounds {
     int64_t offset;         /* end offset of the batch before */
@@ -113,8 +113,9 @@ struct segment_bounds {
 /* Checks a batch's offsets, which its checksum does not cover. Compaction leaves gaps. So a batch
  * after a gap is only damaged if it reaches into the next one. Needs no lock. 0, -EBADMSG, or
  * another -errno. */
-int segment_check_offsets(struct segment *seg, int64_t position, const struct batch_header *h,
-                          const struct segment_bounds *bounds) MUST_CHECK;
+[[nodiscard]] int segment_check_offsets(struct segment *seg, int64_t position,
+                                        const struct batch_header *h,
+                                        const struct segment_bounds *bounds);
 
 struct segment_cursor {
     int64_t position;
@@ -124,52 +125,53 @@ struct segment_cursor {
 /* segment_seek() goes to a batch at or shortly before the one with `offset`, and segment_step() to
  * the next one. Both check its offsets. They return 1, 0 at the end, -EBADMSG with the position of
  * the damage, or another -errno. */
-int segment_seek(struct segment *seg, int64_t offset, struct segment_cursor *at) MUST_CHECK;
-int segment_step(struct segment *seg, struct segment_cursor *at) MUST_CHECK;
+[[nodiscard]] int segment_seek(struct segment *seg, int64_t offset, struct segment_cursor *at);
+[[nodiscard]] int segment_step(struct segment *seg, struct segment_cursor *at);
 /* Finds the first batch with last offset >= `offset`. Returns 1 with its position and header, 0 if
  * there is none (*position is then the end), -EBADMSG, or another -errno. */
-int segment_find(struct segment *seg, int64_t offset, int64_t *position,
-                 struct batch_header *h) MUST_CHECK;
+[[nodiscard]] int segment_find(struct segment *seg, int64_t offset, int64_t *position,
+                               struct batch_header *h);
 /* Finds the largest batch boundary in [from, upto]; `from` is one. */
-int segment_boundary(struct segment *seg, int64_t from, int64_t upto, int64_t *boundary) MUST_CHECK;
+[[nodiscard]] int segment_boundary(struct segment *seg, int64_t from, int64_t upto,
+                                   int64_t *boundary);
 
 /* Writes bytes after the last batch, but does not account for them (segment_note()). After an error
  * the written part is cut off. *cut_error is set if that failed as well. */
-int segment_write(struct segment *seg, const uint8_t *bytes, size_t size,
-                  int *cut_error) MUST_CHECK;
+[[nodiscard]] int segment_write(struct segment *seg, const uint8_t *bytes, size_t size,
+                                int *cut_error);
 /* segment_reserve() reserves disk blocks for `size` bytes of the log file. segment_trim() frees
  * those after the last batch. 0 or -errno. */
-int segment_reserve(struct segment *seg, int64_t size) MUST_CHECK;
-int segment_trim(struct segment *seg) MUST_CHECK;
+[[nodiscard]] int segment_reserve(struct segment *seg, int64_t size);
+[[nodiscard]] int segment_trim(struct segment *seg);
 /* Accounts for a batch at `position`, which was the segment's size before it. This updates offsets,
  * timestamps and the sparse indexes. -errno: an index could not be written, and the entry stays in
  * memory. */
-int segment_note(struct segment *seg, const struct batch_header *h, int64_t position,
-                 int32_t index_interval_bytes) MUST_CHECK;
+[[nodiscard]] int segment_note(struct segment *seg, const struct batch_header *h, int64_t position,
+                               int32_t index_interval_bytes);
 /* Finds the end offset, the timestamps and the distance from the last index entry. It uses the
  * indexes and the headers after their last entries. seg->size is set before. -EBADMSG if the
  * batches do not fill the file exactly. */
-int segment_load_tail(struct segment *seg) MUST_CHECK;
+[[nodiscard]] int segment_load_tail(struct segment *seg);
 /* Keeps the first `size` bytes, which are whole batches. It does not sync. */
-int segment_cut(struct segment *seg, int64_t size) MUST_CHECK;
+[[nodiscard]] int segment_cut(struct segment *seg, int64_t size);
 /* Writes the index entries that are still in memory, including the last one of the time index. */
-int segment_store_indexes(struct segment *seg) MUST_CHECK;
+[[nodiscard]] int segment_store_indexes(struct segment *seg);
 /* Whether all index entries are in their files. */
 bool segment_indexes_are_stored(const struct segment *seg);
 /* Syncs the log file, unless all of it is on disk. The segment is pinned. No lock. */
-int segment_sync_batches(struct segment *seg) MUST_CHECK;
+[[nodiscard]] int segment_sync_batches(struct segment *seg);
 
 /* Like file_cache_settle(), and held batches are written first. After fs_is_full(), they found no
  * room, and the call may be repeated. After another error, all later syncs fail. Any thread, no
  * lock. */
-int segment_settle(struct segment *seg) MUST_CHECK;
+[[nodiscard]] int segment_settle(struct segment *seg);
 
 /* Syncs only the indexes, which were stored before. Any thread, no lock. */
-int segment_sync_indexes(struct segment *seg) MUST_CHECK;
+[[nodiscard]] int segment_sync_indexes(struct segment *seg);
 
 /* Renames the files to <name>.deleted. Readers keep the open file. */
-int segment_rename_deleted(struct segment *seg) MUST_CHECK;
+[[nodiscard]] int segment_rename_deleted(struct segment *seg);
 /* Removes the files now, the log file first. */
-int segment_remove(struct segment *seg) MUST_CHECK;
+[[nodiscard]] int segment_remove(struct segment *seg);
 /* Removes the files that segment_rename_deleted() has renamed. */
-int segment_remove_deleted(struct segment *seg) MUST_CHECK;
+[[nodiscard]] int segment_remove_deleted(struct segment *seg);

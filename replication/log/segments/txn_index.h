@@ -36,14 +36,14 @@ void txn_index_rename(struct txn_index *ix, const char *path);
 
 /* Reads what the file has; a missing file counts as empty. -EBADMSG: it cannot be the index of a
  * segment with these offsets. */
-int txn_index_load(struct txn_index *ix, int64_t base_offset, int64_t end_offset) MUST_CHECK;
+[[nodiscard]] int txn_index_load(struct txn_index *ix, int64_t base_offset, int64_t end_offset);
 /* Adds an entry and writes it. 0, or -errno if it could not be written: the entry then stays in
  * memory. */
-int txn_index_append(struct txn_index *ix, struct aborted_txn txn) MUST_CHECK;
+[[nodiscard]] int txn_index_append(struct txn_index *ix, struct aborted_txn txn);
 /* Writes the entries that are only in memory; does not sync. */
-int txn_index_store(struct txn_index *ix) MUST_CHECK;
+[[nodiscard]] int txn_index_store(struct txn_index *ix);
 /* Syncs the file, and with it the segment's summary, which alone can tell that the file was lost.
  * Takes no lock, because path and fs are constant. */
-int txn_index_sync(const struct txn_index *ix) MUST_CHECK;
+[[nodiscard]] int txn_index_sync(const struct txn_index *ix);
 /* Removes the entries whose marker is at or above end_offset. */
-int txn_index_truncate(struct txn_index *ix, int64_t end_offset) MUST_CHECK;
+[[nodiscard]] int txn_index_truncate(struct txn_index *ix, int64_t end_offset);

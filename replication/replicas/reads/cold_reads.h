@@ -22,8 +22,7 @@ struct cold_terms {
  * count. *cold is NULL at first, and is created when there is something to load. */
 enum error_code cold_reads_try(struct cold_reads **cold, struct replica *r,
                                const struct replica_read *in, struct cold_terms terms,
-                               struct partition_read *out, int32_t *better,
-                               bool *is_cold) MUST_CHECK;
+                               struct partition_read *out, int32_t *better, bool *is_cold);
 /* Returns the size of the records that are to be loaded. NULL is allowed. */
 int64_t cold_reads_bytes(const struct cold_reads *cold);
 /* Waits for the disk, and frees `cold`. NULL is allowed. Any thread. */

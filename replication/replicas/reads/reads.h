@@ -37,7 +37,7 @@ struct replica_read {
 /* Like partition_read(). *better is the broker from which the consumer should read instead, or -1.
  * The caller passes out->log to read_check() before it uses the records. */
 enum error_code replica_read(struct replica *r, const struct replica_read *in,
-                             struct partition_read *out, int32_t *better) MUST_CHECK;
+                             struct partition_read *out, int32_t *better);
 
 /* For ListOffsets: partition_list_offset() on the leader. */
 struct replica_offset {
@@ -49,7 +49,7 @@ struct replica_offset {
 };
 enum error_code replica_list_offset(struct replica *r, int32_t current_leader_epoch,
                                     int64_t timestamp, enum partition_read_upto upto,
-                                    struct replica_offset *out) MUST_CHECK;
+                                    struct replica_offset *out);
 
 /* Returns log_time_at(), or -1 if this replica does not lead. It may read from the disk. */
 int64_t replica_time_at(struct replica *r, int64_t offset);
@@ -60,12 +60,12 @@ int64_t replica_waiting_since(struct replica *r, int64_t offset);
 
 /* For OffsetForLeaderEpoch: partition_epoch_end() on the leader. */
 enum error_code replica_epoch_end(struct replica *r, int32_t current_leader_epoch, int32_t asked,
-                                  int32_t *epoch, int64_t *end_offset) MUST_CHECK;
+                                  int32_t *epoch, int64_t *end_offset);
 
 /* Calls each() for each producer that the log knows. It must not block. */
 enum error_code replica_each_producer(struct replica *r,
                                       void (*each)(void *arg, const struct log_producer *p),
-                                      void *arg) MUST_CHECK;
+                                      void *arg);
 
 /* How far a follower of this leader is. Returns false if the replica does not follow it, or is
  * being truncated. */
@@ -79,4 +79,4 @@ struct replica *replicas_find_usable(struct replicas *rs, struct uuid topic_id, 
 
 /* Calls check() as replica_append_checked() does, but appends nothing. If r is NULL, the result is
  * ERR_NOT_LEADER_OR_FOLLOWER. */
-enum error_code replica_ask(struct replica *r, replica_check *check, void *arg) MUST_CHECK;
+enum error_code replica_ask(struct replica *r, replica_check *check, void *arg);

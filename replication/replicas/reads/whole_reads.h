@@ -7,4 +7,4 @@
  * if there is no batch at or after the offset.
  *   ERR_CORRUPT_MESSAGE  the first batch is damaged */
 enum error_code replica_read_whole(struct replica *r, const struct replica_read *in,
-                                   struct buffer *out) MUST_CHECK;
+                                   struct buffer *out);

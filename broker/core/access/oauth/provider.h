@@ -42,10 +42,10 @@ void provider_free(struct provider *p); /* NULL is allowed */
 /* Each returns false with l->error. */
 
 /* Sets the ticket, and appends the address that the browser has to open. */
-bool provider_begin(struct provider *p, struct provider_login *l, struct buffer *url) MUST_CHECK;
+[[nodiscard]] bool provider_begin(struct provider *p, struct provider_login *l, struct buffer *url);
 /* Gets the tokens for a code, if `state` belongs to the ticket. They are not checked yet. */
-bool provider_redeem(struct provider *p, struct provider_login *l, struct slice state,
-                     struct slice code) MUST_CHECK;
+[[nodiscard]] bool provider_redeem(struct provider *p, struct provider_login *l, struct slice state,
+                                   struct slice code);
 /* Checks that the ID token is for this client and this ticket. Check the access token first,
  * because that waits for new keys. */
-bool provider_confirm(struct provider *p, struct provider_login *l) MUST_CHECK;
+[[nodiscard]] bool provider_confirm(struct provider *p, struct provider_login *l);

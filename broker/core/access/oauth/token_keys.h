@@ -15,7 +15,7 @@
 struct token_keys;
 
 /* Returns NULL if the text is no key set, or has no key that can be used. */
-struct token_keys *token_keys_read(struct slice json) MUST_CHECK;
+[[nodiscard]] struct token_keys *token_keys_read(struct slice json);
 void token_keys_free(struct token_keys *keys); /* NULL is allowed */
 
 enum token_signed {

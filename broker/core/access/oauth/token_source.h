@@ -13,8 +13,8 @@ struct token_source;
 bool token_source_is_remote(const char *url);
 /* `url` is file:///path or such an address. Returns NULL after logging what is wrong. A file must
  * be there. An address is asked on a thread of its own, every `refresh_ms`. */
-struct token_source *token_source_new(const char *url, int64_t refresh_ms,
-                                      const struct https *https) MUST_CHECK;
+[[nodiscard]] struct token_source *token_source_new(const char *url, int64_t refresh_ms,
+                                                    const struct https *https);
 void token_source_free(struct token_source *s); /* NULL is allowed */
 
 enum token_checked {
@@ -25,6 +25,7 @@ enum token_checked {
 
 /* Checks a token with the newest keys. It may wait for a disk, so it must not run on a NET thread.
  * It never waits for the network. */
-enum token_checked token_source_check(struct token_source *s, const struct token_rules *rules,
-                                      struct slice token, struct buffer *user,
-                                      struct token_result *out) MUST_CHECK;
+[[nodiscard]] enum token_checked token_source_check(struct token_source *s,
+                                                    const struct token_rules *rules,
+                                                    struct slice token, struct buffer *user,
+                                                    struct token_result *out);

@@ -10,5 +10,5 @@ struct bearer {
 };
 
 /* Returns false if the message is not valid. */
-bool bearer_read(struct slice message, struct bearer *out) MUST_CHECK;
+[[nodiscard]] bool bearer_read(struct slice message, struct bearer *out);
 void bearer_deinit(struct bearer *b);

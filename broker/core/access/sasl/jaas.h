@@ -17,9 +17,9 @@ struct jaas {
 };
 
 /* Returns NULL, or what is wrong, without any part of the text. */
-const char *jaas_read(struct jaas *j, const char *text) MUST_CHECK;
+[[nodiscard]] const char *jaas_read(struct jaas *j, const char *text);
 /* Reads a JAAS file, `SECTION { CLASS FLAG key=value … ; … }; …`, and takes the first entry of this
  * section with this class. If there is none, j->module is NULL. Returns as jaas_read(). */
-const char *jaas_read_section(struct jaas *j, const char *text, const char *section,
-                              const char *module) MUST_CHECK;
+[[nodiscard]] const char *jaas_read_section(struct jaas *j, const char *text, const char *section,
+                                            const char *module);
 void jaas_deinit(struct jaas *j); /* also after an error */

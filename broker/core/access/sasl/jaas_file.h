@@ -6,5 +6,5 @@
 /* Returns the file's path, which the caller frees, or NULL if no variable names one. */
 char *jaas_file_path(void);
 /* As jaas_read_section(), for a file. */
-const char *jaas_file_read(struct jaas *j, const char *path, const char *section,
-                           const char *module) MUST_CHECK;
+[[nodiscard]] const char *jaas_file_read(struct jaas *j, const char *path, const char *section,
+                                         const char *module);

@@ -18,8 +18,8 @@ struct kerberos_login;
 
 /* Loads the library, and checks that the keytab has a key for `principal`. The principal "*" is any
  * in the keytab. Returns NULL with a reason. */
-struct kerberos *kerberos_new(const char *keytab, const char *principal,
-                              char reason[KERBEROS_REASON_MAX]) MUST_CHECK;
+[[nodiscard]] struct kerberos *kerberos_new(const char *keytab, const char *principal,
+                                            char reason[KERBEROS_REASON_MAX]);
 void kerberos_free(struct kerberos *k); /* after its logins; NULL is allowed */
 /* The default realm of krb5.conf, or else that of the principal. */
 const char *kerberos_realm(const struct kerberos *k);
@@ -30,8 +30,9 @@ struct kerberos_login *kerberos_login_new(const struct kerberos *k);
 void kerberos_login_free(struct kerberos_login *l); /* only frees memory; NULL is allowed */
 /* Takes the client's next message, and appends the answer. It reads files, so it must not run on a
  * NET thread. */
-enum kerberos_progress kerberos_login_take(struct kerberos_login *l, struct slice message,
-                                           struct buffer *answer) MUST_CHECK;
+[[nodiscard]] enum kerberos_progress kerberos_login_take(struct kerberos_login *l,
+                                                         struct slice message,
+                                                         struct buffer *answer);
 /* Such as alice@ACME.EXAMPLE; empty until a ticket was accepted. KERBEROS_DONE proves it. */
 struct slice kerberos_login_client(const struct kerberos_login *l);
 /* After KERBEROS_DONE: how long the ticket still counts, with the skew that krb5.conf allows. */

@@ -9,4 +9,4 @@ struct plain {
 };
 
 /* Returns false if it is not valid, or if one user wants to log in as another. */
-bool plain_read(struct slice message, struct plain *out) MUST_CHECK;
+[[nodiscard]] bool plain_read(struct slice message, struct plain *out);

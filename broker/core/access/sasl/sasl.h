@@ -28,8 +28,8 @@ enum sasl_progress {
 };
 
 /* Reads the settings of a listener. Returns 0, or -EINVAL after logging what to write instead. */
-int sasl_new(const struct config *c, const struct listener_address *listener,
-             struct sasl **out) MUST_CHECK;
+[[nodiscard]] int sasl_new(const struct config *c, const struct listener_address *listener,
+                           struct sasl **out);
 /* Tells `s` of a listener's configured users, before the first exchange. Either may be NULL. */
 void sasl_add_sibling(struct sasl *s, const struct sasl *sibling);
 /* After the last exchange. NULL is allowed. */
@@ -47,10 +47,10 @@ struct sasl_exchange *sasl_exchange_new(struct sasl *s, struct slice mechanism, 
  * only SCRAM. Returns NULL if it has neither. */
 struct sasl_exchange *sasl_exchange_new_password(struct sasl *s);
 void sasl_exchange_free(struct sasl_exchange *x); /* NULL is allowed */
-enum sasl_progress sasl_exchange_take(struct sasl_exchange *x, const struct image *img,
-                                      struct slice token) MUST_CHECK;
+[[nodiscard]] enum sasl_progress sasl_exchange_take(struct sasl_exchange *x,
+                                                    const struct image *img, struct slice token);
 /* Returns anything but SASL_WORK. */
-enum sasl_progress sasl_exchange_work(struct sasl_exchange *x) MUST_CHECK;
+[[nodiscard]] enum sasl_progress sasl_exchange_work(struct sasl_exchange *x);
 
 /* Counts the login for sasl_logins(). */
 void sasl_exchange_count(const struct sasl_exchange *x, bool good);

@@ -5,4 +5,4 @@
 
 /* Reads a name in which "=2C" is a comma and "=3D" an equals sign. Returns false if it is not valid
  * or empty. */
-bool sasl_name_read(struct slice text, struct buffer *out) MUST_CHECK;
+[[nodiscard]] bool sasl_name_read(struct slice text, struct buffer *out);

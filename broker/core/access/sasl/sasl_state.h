@@ -45,7 +45,8 @@ struct sasl_request {
     bool known; /* this broker serves the key in this version */
 };
 
-enum sasl_verdict sasl_admit(const struct sasl_session *s, const struct sasl_request *r) MUST_CHECK;
+[[nodiscard]] enum sasl_verdict sasl_admit(const struct sasl_session *s,
+                                           const struct sasl_request *r);
 
 struct sasl_outcome {
     enum sasl_state next;
@@ -54,5 +55,6 @@ struct sasl_outcome {
 };
 
 /* `error` is that of the answer. `complete`: the mechanism needs no more tokens. */
-struct sasl_outcome sasl_served(const struct sasl_session *s, const struct sasl_request *r,
-                                enum error_code error, bool complete) MUST_CHECK;
+[[nodiscard]] struct sasl_outcome sasl_served(const struct sasl_session *s,
+                                              const struct sasl_request *r, enum error_code error,
+                                              bool complete);

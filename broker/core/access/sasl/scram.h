@@ -27,7 +27,7 @@ struct scram_server {
 
 void scram_server_deinit(struct scram_server *s);
 /* Reads the client's first message. Returns false if it is not valid. */
-bool scram_server_begin(struct scram_server *s, int mechanism, struct slice message) MUST_CHECK;
+[[nodiscard]] bool scram_server_begin(struct scram_server *s, int mechanism, struct slice message);
 /* Writes the answer. An unknown user gets one, too, with a salt that is always the same, so that
  * nobody can find out who exists. `nonce` is random and printable, without a comma. */
 void scram_server_challenge(struct scram_server *s, const struct image *img, struct slice nonce,
@@ -37,4 +37,5 @@ void scram_server_challenge_password(struct scram_server *s, struct slice passwo
                                      struct slice salt, struct slice nonce, struct buffer *out);
 /* Reads the client's last message, and writes the answer. Returns false if the client does not know
  * the password. */
-bool scram_server_end(struct scram_server *s, struct slice message, struct buffer *out) MUST_CHECK;
+[[nodiscard]] bool scram_server_end(struct scram_server *s, struct slice message,
+                                    struct buffer *out);

@@ -14,5 +14,5 @@
 
 /* Makes the credentials, which takes milliseconds for each. They are in the arena. Returns NULL, or
  * what is wrong, without any part of the text. */
-const char *first_users_read(struct slice text, struct arena *arena, struct image_user **users,
-                             int32_t *count) MUST_CHECK;
+[[nodiscard]] const char *first_users_read(struct slice text, struct arena *arena,
+                                           struct image_user **users, int32_t *count);

@@ -11,8 +11,8 @@
 #include "proto/base/arena.h"
 
 /* Both return 0, or -errno after logging the reason. */
-int users_file_write(const char *quorum_dir, const struct image_user *users,
-                     int32_t count) MUST_CHECK;
+[[nodiscard]] int users_file_write(const char *quorum_dir, const struct image_user *users,
+                                   int32_t count);
 /* Appends the file's users to *users, in the arena. A missing file has none. */
-int users_file_read(const char *quorum_dir, struct arena *arena, struct image_user **users,
-                    int32_t *count) MUST_CHECK;
+[[nodiscard]] int users_file_read(const char *quorum_dir, struct arena *arena,
+                                  struct image_user **users, int32_t *count);

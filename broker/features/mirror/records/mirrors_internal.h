@@ -125,7 +125,7 @@ void copy_serve(struct copy *c, const struct mirror_need *need) ON(NET);
 void copy_started(struct copy *c, int64_t start_offset) ON(NET);
 void copy_note(struct copy *c, struct mirror_note note) ON(NET);
 enum error_code copy_step(const struct mirrors *ms, const struct fetcher_key *key, bool writes,
-                          replica_step *step, void *arg) MUST_CHECK;
+                          replica_step *step, void *arg);
 /* Has the topic stopped in the metadata. */
 void topic_stop(struct copied_topic *t, const char *fmt, ...) ON(NET) PRINTF(2, 3);
 void mirrors_tick_soon(struct mirrors *ms) ON(NET);

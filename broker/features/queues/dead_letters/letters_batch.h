@@ -18,7 +18,7 @@ struct letters_batch {
 };
 
 /* It takes at least the first record of the ranges, unless that cannot be read from `source`. */
-enum error_code letters_batch_build(struct letters_batch *b, struct replica *source) MUST_CHECK;
+enum error_code letters_batch_build(struct letters_batch *b, struct replica *source);
 
 /* Sorts the offsets. Returns ERR_OFFSET_OUT_OF_RANGE if one of them has no record any more. */
-enum error_code letters_seek(struct replica *source, int64_t *offsets, int32_t count) MUST_CHECK;
+enum error_code letters_seek(struct replica *source, int64_t *offsets, int32_t count);

@@ -15,16 +15,16 @@ struct bucket {
 };
 
 /* Reads s3://BUCKET/PREFIX. */
-bool address_of_bucket(const char *url, struct bucket *out) MUST_CHECK;
+[[nodiscard]] bool address_of_bucket(const char *url, struct bucket *out);
 bool address_is_region(const char *region);
 /* Sets scheme, host and path. `endpoint` is https://HOST[:PORT] or http://…; NULL means AWS. */
-bool address_set_host(struct bucket *b, const char *endpoint, const char *region) MUST_CHECK;
+[[nodiscard]] bool address_set_host(struct bucket *b, const char *endpoint, const char *region);
 /* Makes BUCKET.HOST of an endpoint's HOST/BUCKET. Returns false if that is no host name. */
-bool address_move_bucket_to_host(struct bucket *b) MUST_CHECK;
+[[nodiscard]] bool address_move_bucket_to_host(struct bucket *b);
 
 /* These take the values of AWS's variables; NULL: not set. */
 void address_of_sts(const char *endpoint, const char *region, char out[ADDRESS_SIZE]);
 void address_of_instance(const char *endpoint, const char *mode, char out[ADDRESS_SIZE]);
 /* Returns false if the token would go to another machine without TLS. */
-bool address_of_container(const char *relative, const char *full,
-                          char out[ADDRESS_SIZE]) MUST_CHECK;
+[[nodiscard]] bool address_of_container(const char *relative, const char *full,
+                                        char out[ADDRESS_SIZE]);

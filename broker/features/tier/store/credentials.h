@@ -13,15 +13,15 @@
 struct credentials;
 
 /* Chooses the source, and asks no service. Returns NULL and the reason if there is none. */
-struct credentials *credentials_new(const struct config *c, const char *region, struct web *web,
-                                    char reason[STORE_REASON_SIZE]) MUST_CHECK;
+[[nodiscard]] struct credentials *credentials_new(const struct config *c, const char *region,
+                                                  struct web *web, char reason[STORE_REASON_SIZE]);
 void credentials_free(struct credentials *k);
 const char *credentials_source(const struct credentials *k); /* for people */
 
 /* May ask a service, and blocks then. It renews keys before they expire, and keeps the old ones
  * while that fails. `wall_ms` is the store's time. A reason has no secret. Any thread. */
-bool credentials_get(struct credentials *k, int64_t wall_ms, struct aws_keys *out,
-                     char reason[STORE_REASON_SIZE]) MUST_CHECK;
+[[nodiscard]] bool credentials_get(struct credentials *k, int64_t wall_ms, struct aws_keys *out,
+                                   char reason[STORE_REASON_SIZE]);
 /* The store has refused these keys. Returns true if the source has others now. */
 bool credentials_refused(struct credentials *k, int64_t wall_ms, const struct aws_keys *keys);
 /* Whether the last question for keys has failed in a way that may pass. */

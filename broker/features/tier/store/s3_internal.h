@@ -47,7 +47,8 @@ struct s3_request {
 
 /* Makes the header with the MD5 of the request's parts, and counts their bytes. */
 #define S3_MD5_SIZE 64
-int s3_body_digest(const struct s3_request *r, char header[S3_MD5_SIZE], int64_t *bytes) MUST_CHECK;
+[[nodiscard]] int s3_body_digest(const struct s3_request *r, char header[S3_MD5_SIZE],
+                                 int64_t *bytes);
 
 /* Signs and sends it, and repeats it while that may help. Returns a call's err, and its reason. */
-int s3_send(struct s3 *s, struct s3_request *r, char reason[STORE_REASON_SIZE]) MUST_CHECK;
+[[nodiscard]] int s3_send(struct s3 *s, struct s3_request *r, char reason[STORE_REASON_SIZE]);

@@ -13,9 +13,9 @@
 
 /* Both return the size that they wrote, or -errno. `to` is empty. -EKEYREJECTED: OpenSSL
  * refuses the secret, as in FIPS mode an empty one. */
-int64_t seal_close(const char *secret, struct fs_file from, struct fs_file to) MUST_CHECK;
+[[nodiscard]] int64_t seal_close(const char *secret, struct fs_file from, struct fs_file to);
 /* -EBADMSG: the secret is wrong, or the file is damaged. */
-int64_t seal_open(const char *secret, struct fs_file from, struct fs_file to) MUST_CHECK;
+[[nodiscard]] int64_t seal_open(const char *secret, struct fs_file from, struct fs_file to);
 /* Calls one of them for two paths. `to` is replaced, and only its owner may read it. */
-int64_t seal_file(int64_t (*how)(const char *, struct fs_file, struct fs_file), const char *secret,
-                  const char *from, const char *to) MUST_CHECK;
+[[nodiscard]] int64_t seal_file(int64_t (*how)(const char *, struct fs_file, struct fs_file),
+                                const char *secret, const char *from, const char *to);

@@ -18,7 +18,7 @@ struct store_host {
 bool store_is_wanted(const struct config *c);
 /* Does not wait for the store, so one that is down keeps no node from starting. Returns 0, or
  * -errno after logging which setting is wrong. */
-int store_open(const struct config *c, struct store_host *out) MUST_CHECK;
+[[nodiscard]] int store_open(const struct config *c, struct store_host *out);
 
 /* Begins the calls with one of the store's four functions, and waits until all have ended. It sets
  * their done() and arg. */
