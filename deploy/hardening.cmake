@@ -24,7 +24,7 @@ endif()
 string(TOUPPER ${CMAKE_BUILD_TYPE} build_type)
 set(given "${CMAKE_C_FLAGS} ${CMAKE_C_FLAGS_${build_type}}")
 if(given MATCHES "-O[1-3s]" AND NOT given MATCHES _FORTIFY_SOURCE)
-  list(APPEND hardening -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2)
+  list(APPEND hardening -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=3)
 endif()
 
 foreach(target mr_proto mr_replication mr_coord mr_broker mr_web mr_cli millrace)
