@@ -39,12 +39,12 @@
 #include "proto/base/work_queue.h"
 #include "replication/replicas/folder_health.h"
 
-#define FETCH_SESSION_EVICTION_MS 120000
-#define FETCH_SESSION_BYTES       250000000 /* a million partitions that are named by id */
-#define UNFENCED_POLL_US          2000
-#define PATIENCE_MS               1000
-#define SHUTDOWN_TIMEOUT_MS       5000
-#define LINGER_MS                 250
+constexpr int FETCH_SESSION_EVICTION_MS = 120000;
+constexpr int FETCH_SESSION_BYTES = 250000000; /* a million partitions that are named by id */
+constexpr int UNFENCED_POLL_US = 2000;
+constexpr int PATIENCE_MS = 1000;
+constexpr int SHUTDOWN_TIMEOUT_MS = 5000;
+constexpr int LINGER_MS = 250;
 
 /* --- Callbacks of the other parts --- */
 

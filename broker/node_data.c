@@ -23,11 +23,11 @@
 #include "replication/log/files/modes.h"
 #include "replication/replicas/reserve.h"
 
-#define ROLE_WAIT_MS 500
-#define LOG_DIRS_MAX 32
-#define VOTERS_MAX   16
+constexpr int ROLE_WAIT_MS = 500;
+constexpr int LOG_DIRS_MAX = 32;
+constexpr int VOTERS_MAX = 16;
 /* Enough for a start. A reserve that suits the disks with the records might fill the metadata's. */
-#define METADATA_RESERVE_MAX ((int64_t)16 << 20)
+constexpr int64_t METADATA_RESERVE_MAX = (int64_t)16 << 20;
 
 static void on_disk_full(void *arg)
 {

@@ -11,8 +11,8 @@
 #include "broker/core/net/net.h"
 #include "proto/base/logging.h"
 
-#define NEWS_INTERVAL_MS 5000
-#define FEEDS_PER_LIMIT  6
+constexpr int NEWS_INTERVAL_MS = 5000;
+constexpr int FEEDS_PER_LIMIT = 6;
 
 void service_tell(const char *news)
 {

@@ -10,7 +10,8 @@
 #include "broker/observe/metrics/scrape.h"
 #include "proto/base/logging.h"
 
-#define BODY_BYTES_MAX (2 << 20) /* a message of the usual largest size fits, also in base64 */
+constexpr int BODY_BYTES_MAX =
+    2 << 20; /* a message of the usual largest size fits, also in base64 */
 
 struct port {
     struct http *http;       /* NULL: it is not configured */

@@ -430,7 +430,7 @@ static const char SERVER_HELP[] =
     "status 0. If it cannot start, the status is 1 and the last ERROR line says what to change.\n"
     "The log goes to standard error.";
 
-#define MANY INT16_MAX
+constexpr int MANY = INT16_MAX;
 /* A title in `millrace --help`. */
 #define HEADING(text) {"_", nullptr, "", 0, 0, nullptr, text, nullptr, LOCAL}
 

@@ -9,7 +9,7 @@
 #include "cli/commands.h"
 #include "proto/text/events_row.h"
 
-#define TIME_US 500000 /* a user would not wait longer for a list */
+constexpr int TIME_US = 500000; /* a user would not wait longer for a list */
 
 static const char BASH[] =
     "# eval \"$(millrace completion bash)\" in ~/.bashrc\n"

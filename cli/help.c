@@ -3,9 +3,9 @@
 
 #include "cli/commands.h"
 
-#define NOUN_COLUMN 27 /* where the explanations begin: in the overview */
-#define COLUMN      36 /* and elsewhere */
-#define WIDTH       100
+constexpr int NOUN_COLUMN = 27; /* where the explanations begin: in the overview */
+constexpr int COLUMN = 36;      /* and elsewhere */
+constexpr int WIDTH = 100;
 
 static bool is_shown(const struct cli_command *c)
 {

@@ -3,7 +3,7 @@
 
 #include <errno.h>
 
-#define ROOM_MIN ((size_t)4096)
+constexpr size_t ROOM_MIN = 4096;
 
 static const char *const names[] = {"uncompressed", "gzip", "snappy", "lz4", "zstd"};
 

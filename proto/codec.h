@@ -22,7 +22,7 @@ enum codec {
     CODEC_ZSTD = 4,
 };
 
-#define CODEC_LEVEL_DEFAULT INT32_MIN
+constexpr int32_t CODEC_LEVEL_DEFAULT = INT32_MIN;
 
 /* Returns the codec's name in compression.type ("uncompressed" for CODEC_NONE); NULL if there is no
  * such codec. */
@@ -36,7 +36,8 @@ const char *codec_name(int codec);
 [[nodiscard]] int codec_decompress(int codec, struct slice in, struct buffer *out,
                                    size_t limit_bytes);
 
-#define CODEC_FREE_BYTES ((size_t)2 << 20) /* so much of it may be taken without a charge */
+constexpr size_t CODEC_FREE_BYTES = (size_t)2
+                                    << 20; /* so much of it may be taken without a charge */
 
 /* Who pays for the memory that unpacking takes. Its owner ends the charge with the buffers. */
 struct codec_bill {

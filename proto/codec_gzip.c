@@ -5,7 +5,7 @@
 
 #include "proto/codec.h"
 
-#define GZIP_WINDOW (15 + 16) /* 32 KiB, with gzip's header instead of zlib's */
+constexpr int GZIP_WINDOW = 15 + 16; /* 32 KiB, with gzip's header instead of zlib's */
 
 static int inflate_members(z_stream *z, struct codec_output *to)
 {

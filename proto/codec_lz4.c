@@ -8,14 +8,15 @@
 
 #include "proto/codec.h"
 
-#define FLG_POSITION       4u
-#define FLG_INDEPENDENT    0x20u
-#define FLG_BLOCK_CHECKSUM 0x10u
-#define FLG_CONTENT_SIZE   0x08u
-#define FLG_DICTIONARY     0x01u
-#define HEADER_SIZE        7u          /* without the content size */
-#define BLOCK_SIZE_MASK    0x7fffffffu /* the highest bit says that a block is not compressed */
-#define LEVEL_MAX          12
+constexpr unsigned FLG_POSITION = 4u;
+constexpr unsigned FLG_INDEPENDENT = 0x20u;
+constexpr unsigned FLG_BLOCK_CHECKSUM = 0x10u;
+constexpr unsigned FLG_CONTENT_SIZE = 0x08u;
+constexpr unsigned FLG_DICTIONARY = 0x01u;
+constexpr unsigned HEADER_SIZE = 7u; /* without the content size */
+constexpr unsigned BLOCK_SIZE_MASK =
+    0x7fffffffu; /* the highest bit says that a block is not compressed */
+constexpr int LEVEL_MAX = 12;
 
 static int decompress_frame(LZ4F_dctx *ctx, struct slice in, struct codec_output *to)
 {

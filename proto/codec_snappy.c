@@ -9,11 +9,11 @@
 
 #include "proto/codec.h"
 
-#define XERIAL_MAGIC       "\x82SNAPPY\0"
-#define XERIAL_MAGIC_SIZE  8u
-#define XERIAL_HEADER_SIZE 16u
-#define XERIAL_BLOCK_BYTES (32u * 1024)
-#define RATIO_MAX          24u /* the largest growth of a snappy element: 64 bytes from 3 */
+#define XERIAL_MAGIC "\x82SNAPPY\0"
+constexpr unsigned XERIAL_MAGIC_SIZE = 8u;
+constexpr unsigned XERIAL_HEADER_SIZE = 16u;
+constexpr unsigned XERIAL_BLOCK_BYTES = 32u * 1024;
+constexpr unsigned RATIO_MAX = 24u; /* the largest growth of a snappy element: 64 bytes from 3 */
 
 static bool starts_xerial(struct slice in)
 {

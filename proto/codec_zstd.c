@@ -4,7 +4,8 @@
 
 #include "proto/codec.h"
 
-#define WINDOW_LOG_MAX 27 /* levels 20 to 22 use it; memory is taken only as it is filled */
+constexpr int WINDOW_LOG_MAX =
+    27; /* levels 20 to 22 use it; memory is taken only as it is filled */
 
 static int decompress_frames(ZSTD_DCtx *ctx, struct slice from, struct codec_output *out)
 {

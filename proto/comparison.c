@@ -1,9 +1,9 @@
 /* Decides what the replicas of a partition are asked next, and what their answers mean. */
 #include "proto/comparison.h"
 
-#define PATIENCE_MS 10000 /* for a replica in sync that has not learned the end yet */
-#define PAUSE_MS    50
-#define SURVEYS_MAX 20
+constexpr int PATIENCE_MS = 10000; /* for a replica in sync that has not learned the end yet */
+constexpr int PAUSE_MS = 50;
+constexpr int SURVEYS_MAX = 20;
 
 #define FOR_EACH_LEFT(r, c)                                                                        \
     FOR_EACH (r, (c)->replicas.items, (ptrdiff_t)(c)->replicas.count)                              \

@@ -24,7 +24,8 @@
 #include "proto/errors.h"
 #include "proto/messages.h"
 
-#define COMPARISON_LEVEL 4 /* brokers answer ChecksumReplica if they know this metadata level */
+constexpr int COMPARISON_LEVEL =
+    4; /* brokers answer ChecksumReplica if they know this metadata level */
 
 enum comparison_step {
     COMPARISON_SURVEY, /* with `newest`, it also pauses compaction and reserves memory */

@@ -7,7 +7,7 @@
 #include <stdint.h>
 
 /* X(name, code, flags) */
-#define ERROR_RETRIABLE 1 /* the client may try again */
+constexpr int ERROR_RETRIABLE = 1; /* the client may try again */
 
 #define ERROR_CODES(X)                                                                             \
     X(UNKNOWN_SERVER_ERROR, -1, 0)                                                                 \

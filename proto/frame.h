@@ -13,9 +13,10 @@
 #include "proto/api.h"
 #include "proto/wire.h"
 
-#define FRAME_LENGTH_SIZE 4
-#define ANSWER_SIZE_MAX   (1 << 30)   /* largest answer; the protocol allows 2 GiB */
-#define RECORDS_SIZE_MAX  (768 << 20) /* largest size of the records in it, and so of a batch */
+constexpr int FRAME_LENGTH_SIZE = 4;
+constexpr int ANSWER_SIZE_MAX = 1 << 30; /* largest answer; the protocol allows 2 GiB */
+constexpr int RECORDS_SIZE_MAX = 768
+                                 << 20; /* largest size of the records in it, and so of a batch */
 
 struct request_header {
     int16_t api_key;

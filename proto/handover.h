@@ -11,9 +11,9 @@ enum handover_verdict {
 };
 
 /* The longest wait of a leader. Batches wait as long, and clients give a request 30 s. */
-#define HANDOVER_MAX_MS 25000
+constexpr int HANDOVER_MAX_MS = 25000;
 
 /* The longest time by which queues put a handover off. Appends go on meanwhile. They wait for their
  * members (share.handover.wait.ms), and then until their state is stored. */
-#define HANDOVER_MEMBERS_MS_MAX 30000
-#define HANDOVER_STORE_MS       5000
+constexpr int HANDOVER_MEMBERS_MS_MAX = 30000;
+constexpr int HANDOVER_STORE_MS = 5000;

@@ -9,7 +9,7 @@
 #include "proto/base/buffer.h"
 #include "proto/base/check.h"
 
-#define LOG_REPORT_EPOCHS 8
+constexpr int LOG_REPORT_EPOCHS = 8;
 
 /* The numbers are part of the metadata log. */
 enum log_condition {

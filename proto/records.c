@@ -6,14 +6,15 @@
 #include "proto/base/crc32c.h"
 #include "proto/base/thread.h"
 
-#define POS_LENGTH        8
-#define POS_LEADER_EPOCH  12
-#define POS_MAGIC         16
-#define POS_CRC           17
-#define POS_ATTRIBUTES    21
-#define POS_MAX_TIMESTAMP 35
+constexpr int POS_LENGTH = 8;
+constexpr int POS_LEADER_EPOCH = 12;
+constexpr int POS_MAGIC = 16;
+constexpr int POS_CRC = 17;
+constexpr int POS_ATTRIBUTES = 21;
+constexpr int POS_MAX_TIMESTAMP = 35;
 
-#define RECORD_SIZE_MIN 6 /* attributes, two deltas, two sizes, header count: one byte each */
+constexpr int RECORD_SIZE_MIN =
+    6; /* attributes, two deltas, two sizes, header count: one byte each */
 
 static uint16_t get_u16(const uint8_t *p)
 {

@@ -20,17 +20,17 @@
 #include "proto/base/slice.h"
 #include "proto/codec.h"
 
-#define BATCH_HEADER_SIZE   61 /* size of the smallest batch */
-#define BATCH_OVERHEAD      12 /* base offset and length; the batch's size is this + length */
-#define BATCH_MAGIC         2
-#define BATCH_NO_TIMESTAMP  (-1)
-#define BATCH_NO_PRODUCER   (-1)
-#define BATCH_NO_SEQUENCE   (-1)
-#define BATCH_CODEC_MASK    0x07
-#define BATCH_LOG_APPEND    0x08
-#define BATCH_TRANSACTIONAL 0x10
-#define BATCH_CONTROL       0x20
-#define BATCH_HORIZON       0x40 /* the base timestamp is the delete horizon */
+constexpr int BATCH_HEADER_SIZE = 61; /* size of the smallest batch */
+constexpr int BATCH_OVERHEAD = 12; /* base offset and length; the batch's size is this + length */
+constexpr int BATCH_MAGIC = 2;
+constexpr int BATCH_NO_TIMESTAMP = -1;
+constexpr int BATCH_NO_PRODUCER = -1;
+constexpr int BATCH_NO_SEQUENCE = -1;
+constexpr int BATCH_CODEC_MASK = 0x07;
+constexpr int BATCH_LOG_APPEND = 0x08;
+constexpr int BATCH_TRANSACTIONAL = 0x10;
+constexpr int BATCH_CONTROL = 0x20;
+constexpr int BATCH_HORIZON = 0x40; /* the base timestamp is the delete horizon */
 
 struct batch_header {
     int64_t base_offset;

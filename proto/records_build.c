@@ -2,10 +2,11 @@
 #include "proto/base/crc32c.h"
 #include "proto/records.h"
 
-#define VARLONG_SIZE_MAX 10
-#define RECORD_FIXED_MAX 64 /* the attributes, and all varints of a record at their largest size */
-#define POS_CRC          17
-#define POS_ATTRIBUTES   21
+constexpr int VARLONG_SIZE_MAX = 10;
+constexpr int RECORD_FIXED_MAX =
+    64; /* the attributes, and all varints of a record at their largest size */
+constexpr int POS_CRC = 17;
+constexpr int POS_ATTRIBUTES = 21;
 
 static uint8_t *put_u16(uint8_t *p, uint16_t v)
 {

@@ -6,10 +6,10 @@
 
 #include "proto/wire.h"
 
-#define MAGIC_POSITION  16
-#define INNER_BYTES_MAX (256 << 20) /* of one compressed message */
-#define WORK_BYTES_MAX  (4 << 20)   /* a network thread converts */
-#define FASTEST_LEVEL   1
+constexpr int MAGIC_POSITION = 16;
+constexpr int INNER_BYTES_MAX = 256 << 20; /* of one compressed message */
+constexpr int WORK_BYTES_MAX = 4 << 20;    /* a network thread converts */
+constexpr int FASTEST_LEVEL = 1;
 
 struct message {
     int64_t offset, timestamp;

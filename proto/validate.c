@@ -11,11 +11,11 @@
 #include <stdckdint.h>
 #include <stdio.h>
 
-#define LEGACY_LENGTH_MIN 14 /* Kafka calls a shorter batch corrupt, whatever its format */
-#define MAGIC_POSITION    16
-#define LENGTH_POSITION   8
-#define ZSTD_VERSION_MIN  7
-#define TEXT_MAX          256
+constexpr int LEGACY_LENGTH_MIN = 14; /* Kafka calls a shorter batch corrupt, whatever its format */
+constexpr int MAGIC_POSITION = 16;
+constexpr int LENGTH_POSITION = 8;
+constexpr int ZSTD_VERSION_MIN = 7;
+constexpr int TEXT_MAX = 256;
 
 void validate_rules_init(struct validate_rules *rules)
 {

@@ -14,7 +14,7 @@
 #include "proto/errors.h"
 #include "proto/records.h"
 
-#define RECORD_ERRORS_MAX 1000 /* only the first ones are reported */
+constexpr int RECORD_ERRORS_MAX = 1000; /* only the first ones are reported */
 
 struct validate_rules {
     int64_t timestamp_before_max_ms;        /* message.timestamp.before.max.ms */

@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#define NAMED_MAX  5 /* nodes in one sentence, so that it fits VERDICT_TEXT_SIZE */
+constexpr int NAMED_MAX = 5; /* nodes in one sentence, so that it fits VERDICT_TEXT_SIZE */
 #define LAST_KNOWN "Its reports show the last known state"
 
 static bool is_silent_voter(const struct roll_row *row)

@@ -7,7 +7,7 @@
 
 #include "proto/messages.h"
 
-#define VERDICT_TEXT_SIZE 200
+constexpr int VERDICT_TEXT_SIZE = 200;
 
 /* These numbers travel in ClusterStatus. */
 enum verdict_lease {

@@ -2,7 +2,7 @@
 #include "proto/wire.h"
 #include "proto/base/utf8.h"
 
-#define STRING_SIZE_MAX INT16_MAX
+constexpr int STRING_SIZE_MAX = INT16_MAX;
 
 void wire_reader_init(struct wire_reader *r, struct slice bytes, struct arena *arena)
 {

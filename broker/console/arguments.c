@@ -8,10 +8,10 @@
 #include "proto/base/clock.h"
 #include "proto/text/names.h"
 
-#define BODY_COPIES     4 /* the text, its strings, a Kafka request and its frame */
-#define PUBLIC_BODY_MAX 16384
-#define VALUES_MAX      32768 /* in a body; a message's header is three of them */
-#define ARGUMENTS_MAX   64
+constexpr int BODY_COPIES = 4; /* the text, its strings, a Kafka request and its frame */
+constexpr int PUBLIC_BODY_MAX = 16384;
+constexpr int VALUES_MAX = 32768; /* in a body; a message's header is three of them */
+constexpr int ARGUMENTS_MAX = 64;
 
 /* A name that ends with * is a prefix. */
 static bool is_listed(const char *names, struct slice key)

@@ -11,11 +11,11 @@
 #include "coord/quorum/pending.h"
 #include "proto/base/clock.h"
 
-#define CLIENT_ID      "millrace-console"
-#define LINES_IDLE_MAX 16
-#define LEVEL_PROXY    3    /* older brokers would close the connection, and log a warning */
-#define ANSWER_COPIES  2    /* that a call holds of an answer at one time */
-#define MUTE_MS_MAX    2000 /* a longer wait for a quota is refused, except in a stream */
+#define CLIENT_ID "millrace-console"
+constexpr int LINES_IDLE_MAX = 16;
+constexpr int LEVEL_PROXY = 3;    /* older brokers would close the connection, and log a warning */
+constexpr int ANSWER_COPIES = 2;  /* that a call holds of an answer at one time */
+constexpr int MUTE_MS_MAX = 2000; /* a longer wait for a quota is refused, except in a stream */
 
 struct line {
     struct list link;

@@ -7,9 +7,9 @@
 #include "broker/console/call.h"
 #include "proto/messages.h"
 
-#define ASK_CHANGE_MS  15000 /* for the timeout in a request that changes something */
-#define ASK_WAIT_MS    (ASK_CHANGE_MS + 5000)
-#define ASK_FIGURES_MS 2000 /* a page leaves out the figures of a slower broker */
+constexpr int ASK_CHANGE_MS = 15000; /* for the timeout in a request that changes something */
+constexpr int ASK_WAIT_MS = ASK_CHANGE_MS + 5000;
+constexpr int ASK_FIGURES_MS = 2000; /* a page leaves out the figures of a slower broker */
 
 struct ask {
     int32_t node;

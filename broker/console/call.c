@@ -15,13 +15,14 @@
 #include "proto/base/utf8.h"
 #include "proto/codec.h"
 
-#define UNCHARGED_BYTES  65536
-#define KEPT_BYTES_MAX   (256 << 10) /* of a stream's buffer, between two pieces */
-#define SILENCE_MS       2000 /* then a blank line keeps proxies open, and detects lost clients */
-#define PAUSE_MS_MAX     100
-#define REFUSAL_EVERY_MS 600000
-#define GZIP_BYTES_MIN   1024
-#define GZIP_LEVEL       1
+constexpr int UNCHARGED_BYTES = 65536;
+constexpr int KEPT_BYTES_MAX = 256 << 10; /* of a stream's buffer, between two pieces */
+constexpr int SILENCE_MS =
+    2000; /* then a blank line keeps proxies open, and detects lost clients */
+constexpr int PAUSE_MS_MAX = 100;
+constexpr int REFUSAL_EVERY_MS = 600000;
+constexpr int GZIP_BYTES_MIN = 1024;
+constexpr int GZIP_LEVEL = 1;
 
 /* --- Errors --- */
 

@@ -7,8 +7,8 @@
 #include "proto/base/json.h"
 
 /* One user gets half of each. */
-#define CALLS_MAX   64 /* without streams */
-#define STREAMS_MAX 64
+constexpr int CALLS_MAX = 64; /* without streams */
+constexpr int STREAMS_MAX = 64;
 
 struct call;
 

@@ -14,8 +14,8 @@
 #include "broker/core/http/guard.h"
 #include "broker/core/http/url.h"
 
-#define PREFIX       "/api/v1/"
-#define STOP_LOOK_US 2000
+#define PREFIX "/api/v1/"
+constexpr int STOP_LOOK_US = 2000;
 #define POLICY                                                                                     \
     "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; "                \
     "img-src 'self' data:; frame-ancestors 'none'; base-uri 'none'; form-action 'self'"

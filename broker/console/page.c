@@ -8,10 +8,10 @@
 #include "proto/base/base64.h"
 #include "proto/wire.h"
 
-#define LIMIT_USUAL 100
-#define LIMIT_MAX   1000
-#define FILTER_MAX  256
-#define HEAD_SIZE   12 /* of a cursor: order and index. The name follows */
+constexpr int LIMIT_USUAL = 100;
+constexpr int LIMIT_MAX = 1000;
+constexpr int FILTER_MAX = 256;
+constexpr int HEAD_SIZE = 12; /* of a cursor: order and index. The name follows */
 
 static void cursor_read(struct page *p, struct slice text)
 {

@@ -6,8 +6,8 @@
 #include "proto/base/time_text.h"
 #include "proto/base/vec.h"
 
-#define YEAR_10000_MS 253402300800000
-#define REAL_MAX      9e16
+constexpr int64_t YEAR_10000_MS = 253402300800000;
+constexpr double REAL_MAX = 9e16;
 
 void put_open(struct buffer *b, const char *key, char bracket)
 {

@@ -4,9 +4,9 @@
 #include "proto/base/slice.h"
 #include "proto/base/vec.h"
 
-#define SESSION_MS        (12 * 3600 * 1000)
-#define SESSIONS_MAX      4096
-#define SESSIONS_USER_MAX 64 /* so that one user cannot push out the others */
+constexpr int SESSION_MS = 12 * 3600 * 1000;
+constexpr int SESSIONS_MAX = 4096;
+constexpr int SESSIONS_USER_MAX = 64; /* so that one user cannot push out the others */
 
 struct session {
     struct uuid id; /* random; it is the cookie */

@@ -12,11 +12,11 @@
 #include "proto/base/clock_vote.h"
 #include "proto/base/json.h"
 
-#define CLOCKS_MS    10000 /* the largest accepted difference between clocks */
-#define ANSWER_MS    30000
-#define DOUBT_MS     10000 /* for a verdict, whose roll call takes two seconds */
-#define NAMES_MAX    5
-#define DISK_PERCENT 10
+constexpr int CLOCKS_MS = 10000; /* the largest accepted difference between clocks */
+constexpr int ANSWER_MS = 30000;
+constexpr int DOUBT_MS = 10000; /* for a verdict, whose roll call takes two seconds */
+constexpr int NAMES_MAX = 5;
+constexpr int DISK_PERCENT = 10;
 
 void doctor_cause_json(struct buffer *b, const struct cause_row *row)
 {

@@ -13,11 +13,11 @@
 #include "proto/base/clock.h"
 #include "proto/base/time_text.h"
 
-#define ANSWER_MS       10000
-#define RESOURCE_TOPIC  2
-#define RESOURCE_BROKER 4
-#define SOURCE_TOPIC    1
-#define SOURCE_DEFAULT  5
+constexpr int ANSWER_MS = 10000;
+constexpr int RESOURCE_TOPIC = 2;
+constexpr int RESOURCE_BROKER = 4;
+constexpr int SOURCE_TOPIC = 1;
+constexpr int SOURCE_DEFAULT = 5;
 /* Other events quote clients. A refused login may have a password in the place of the name. */
 #define KINDS "balance,broker,controller,disk,drain,fenced,isr,leader,move,skipped"
 

@@ -3,9 +3,9 @@
 #include "proto/base/clock.h"
 #include "proto/base/map.h"
 
-#define REBALANCE_MS 3000
-#define RECENT_MS    600000
-#define LOSSES_MANY  10
+constexpr int REBALANCE_MS = 3000;
+constexpr int RECENT_MS = 600000;
+constexpr int LOSSES_MANY = 10;
 
 #define HINT                                                                                       \
     "Usually members take longer than max.poll.interval.ms, or keep restarting. With Millrace, "   \

@@ -5,9 +5,9 @@
 #include "cli/admin/doctor.h"
 #include "cli/admin/visits.h"
 
-#define CERTIFICATE_DAYS 21
-#define PATIENCE_MS      2000
-#define PATIENCE_FACTOR  4 /* and so many times as long as the first broker took */
+constexpr int CERTIFICATE_DAYS = 21;
+constexpr int PATIENCE_MS = 2000;
+constexpr int PATIENCE_FACTOR = 4; /* and so many times as long as the first broker took */
 
 /* Returns the visit that found the newest metadata of the cluster of `best`. If that is NULL, the
  * cluster is the first that answered. */

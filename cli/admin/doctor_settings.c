@@ -1,7 +1,7 @@
 /* Finds brokers whose own settings promise something else than the cluster's elections do. */
 #include "cli/admin/doctor.h"
 
-#define RESOURCE_BROKER 4
+constexpr int RESOURCE_BROKER = 4;
 
 enum source { OF_BROKER = 2, OF_CLUSTER = 3, OF_FILE = 4, OF_DEFAULT = 5 };
 

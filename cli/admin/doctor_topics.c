@@ -7,7 +7,7 @@
 #include "proto/restore_marks.h"
 #include "proto/spread.h"
 
-#define RESOURCE_TOPIC 2
+constexpr int RESOURCE_TOPIC = 2;
 
 struct topic_facts {
     int minimum; /* min.insync.replicas */

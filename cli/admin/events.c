@@ -7,10 +7,10 @@
 #include "proto/text/events_row.h"
 #include "proto/text/position.h"
 
-#define COUNT_DEFAULT 50
-#define PAGE          1000
-#define FOLLOW_MS     1000
-#define ANSWER_MS     10000
+constexpr int COUNT_DEFAULT = 50;
+constexpr int PAGE = 1000;
+constexpr int FOLLOW_MS = 1000;
+constexpr int ANSWER_MS = 10000;
 
 int events_require(const struct cluster *c)
 {

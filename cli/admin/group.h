@@ -3,7 +3,7 @@
 
 #include "cli/client/offsets.h"
 
-#define GROUP_SETTLE_MS 10000 /* how long a coordinator may take to load its groups */
+constexpr int GROUP_SETTLE_MS = 10000; /* how long a coordinator may take to load its groups */
 
 struct group_shown_member {
     struct slice id, client, host, instance;

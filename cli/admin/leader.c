@@ -3,7 +3,7 @@
 #include "cli/commands.h"
 #include "proto/base/json.h"
 
-#define TIMEOUT_MS 29000 /* queues wait 20 s for their members */
+constexpr int TIMEOUT_MS = 29000; /* queues wait 20 s for their members */
 
 enum { PREFERRED = 0, UNCLEAN = 1 };
 

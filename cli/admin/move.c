@@ -7,8 +7,8 @@
 #include "proto/base/json.h"
 #include "proto/text/progress.h"
 
-#define TIMEOUT_MS   20000
-#define ASK_EVERY_MS 250
+constexpr int TIMEOUT_MS = 20000;
+constexpr int ASK_EVERY_MS = 250;
 
 static const char *plural(size_t count)
 {

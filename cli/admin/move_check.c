@@ -3,7 +3,7 @@
 #include "coord/image/acl.h"
 #include "proto/base/ids.h"
 
-#define ANSWER_MS 5000
+constexpr int ANSWER_MS = 5000;
 
 /* It is empty if the broker does not answer. A move to a broker that is down is allowed. */
 static struct describe_log_dirs_response folders_ask(struct cluster *c, int32_t id, bool with_sizes)

@@ -9,10 +9,10 @@
 #include "proto/base/json.h"
 #include "proto/text/progress.h"
 
-#define ASK_EVERY_MS 500
-#define ANSWER_MS    40000 /* longer than the default of a node's request.timeout.ms */
-#define VOTERS_MAX   9
-#define OF_BROKER    4
+constexpr int ASK_EVERY_MS = 500;
+constexpr int ANSWER_MS = 40000; /* longer than the default of a node's request.timeout.ms */
+constexpr int VOTERS_MAX = 9;
+constexpr int OF_BROKER = 4;
 
 void operate_tell(const struct cluster *c, bool ok, const char *format, ...)
 {

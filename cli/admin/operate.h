@@ -32,4 +32,4 @@ int operate_voters(struct operating *o, const char *count);
 /* Says so, and fails, unless the connected broker is a Millrace that knows `level`. */
 [[nodiscard]] int operate_needs_level(const struct cluster *c, int level, const char *command);
 /* From this level on, a broker serves these commands to clients. */
-#define OPERATE_LEVEL 4
+constexpr int OPERATE_LEVEL = 4;

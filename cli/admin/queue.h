@@ -3,7 +3,7 @@
 
 #include "cli/admin/group.h"
 
-#define RESOURCE_GROUP 32
+constexpr int RESOURCE_GROUP = 32;
 
 /* Says so if there is no such share group. Any name can have settings, and a dead letter can name
  * any group. So a misspelled name would pass without this. */

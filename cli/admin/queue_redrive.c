@@ -12,10 +12,10 @@
 #include "proto/base/map.h"
 #include "proto/client/redrive.h"
 
-#define STEP_MAX       1000 /* letters between two commits */
-#define WAIT_MS        200
-#define PATIENCE_MS    30000
-#define TOPIC_RESOURCE 2
+constexpr int STEP_MAX = 1000; /* letters between two commits */
+constexpr int WAIT_MS = 200;
+constexpr int PATIENCE_MS = 30000;
+constexpr int TOPIC_RESOURCE = 2;
 
 struct redrive {
     struct cluster *c;

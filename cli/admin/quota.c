@@ -5,7 +5,7 @@
 #include "cli/output/table.h"
 #include "proto/base/json.h"
 
-#define TYPES_COUNT 3
+constexpr int TYPES_COUNT = 3;
 
 enum { MATCH_NAME = 0, MATCH_DEFAULT = 1 };
 

@@ -2,7 +2,7 @@
 #include "cli/commands.h"
 #include "proto/base/json.h"
 
-#define TIMEOUT_MS 30000
+constexpr int TIMEOUT_MS = 30000;
 
 /* Tells what was done, or would be. */
 static void told(const struct cluster *c, const struct args *a, struct slice topic,

@@ -5,7 +5,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/json.h"
 
-#define LEADERS_MS 60000
+constexpr int LEADERS_MS = 60000;
 
 static struct slice id_text(struct cluster *c, struct uuid id)
 {

@@ -5,8 +5,8 @@
 #include "proto/base/clock.h"
 #include "proto/base/json.h"
 
-#define TIMEOUT_MS 20000
-#define OF_TOPIC   2
+constexpr int TIMEOUT_MS = 20000;
+constexpr int OF_TOPIC = 2;
 
 /* Resolves a position in every partition, and adds up the offsets. */
 static int offsets_sum(struct cluster *c, struct place *places, size_t count, struct position at,

@@ -9,9 +9,9 @@
 #include "proto/base/json.h"
 #include "proto/base/order.h"
 
-#define WAIT_MS        20000
-#define OF_TRANSACTION 1
-#define UNNAMED        "\001any other id" /* no ACL has this name, or a part of it */
+constexpr int WAIT_MS = 20000;
+constexpr int OF_TRANSACTION = 1;
+#define UNNAMED "\001any other id" /* no ACL has this name, or a part of it */
 
 /* --- asking --- */
 

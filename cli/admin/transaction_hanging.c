@@ -10,7 +10,7 @@
 #include "proto/base/ids.h"
 #include "proto/base/json.h"
 
-#define AGE_MS 900000 /* the default of transaction.max.timeout.ms */
+constexpr int AGE_MS = 900000; /* the default of transaction.max.timeout.ms */
 
 struct open_list {
     VEC(struct open_transaction {

@@ -4,7 +4,7 @@
 #include "cli/commands.h"
 #include "proto/client/versions.h"
 
-#define TIMEOUT_MS 20000
+constexpr int TIMEOUT_MS = 20000;
 
 static int in_use(const struct channel *channel, const char *feature)
 {

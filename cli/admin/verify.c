@@ -10,8 +10,8 @@
 #include "proto/comparison.h"
 #include "proto/text/progress.h"
 
-#define ANSWER_MS 20000
-#define POLL_MS   100
+constexpr int ANSWER_MS = 20000;
+constexpr int POLL_MS = 100;
 
 struct verifying {
     struct cluster *cluster;

@@ -11,8 +11,8 @@
 #include "cli/commands.h"
 #include "cli/output/table.h"
 
-#define RATES   "1,2,5,10,20,50,100,200,500,1000"
-#define DISK_MB 10000
+#define RATES "1,2,5,10,20,50,100,200,500,1000"
+constexpr int DISK_MB = 10000;
 
 /* --- the plan --- */
 

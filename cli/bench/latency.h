@@ -3,7 +3,8 @@
 
 #include <stdint.h>
 
-#define LATENCY_BITS 7 /* each doubling of the time has 2 to the power of this many buckets */
+constexpr int LATENCY_BITS =
+    7; /* each doubling of the time has 2 to the power of this many buckets */
 
 struct latencies {
     int64_t counts[(64 - LATENCY_BITS) << LATENCY_BITS];

@@ -9,15 +9,15 @@
 #include "proto/records.h"
 #include "proto/text/progress.h"
 
-#define BATCH_BYTES     1000000 /* Kafka's default limit is 1,048,588 */
-#define REQUEST_BYTES   (4 << 20)
-#define NOISE_BYTES     (4 << 20)
-#define PRODUCE_VERSION 12 /* later ones name topics by their ids */
-#define ACKS_MS         30000
-#define DELIVERY_MS     30000
-#define AGAIN_US        100000 /* between attempts, and between looks for leaders */
-#define TURN_US         100000
-#define NEVER           INT64_MAX
+constexpr int BATCH_BYTES = 1000000; /* Kafka's default limit is 1,048,588 */
+constexpr int REQUEST_BYTES = 4 << 20;
+constexpr int NOISE_BYTES = 4 << 20;
+constexpr int PRODUCE_VERSION = 12; /* later ones name topics by their ids */
+constexpr int ACKS_MS = 30000;
+constexpr int DELIVERY_MS = 30000;
+constexpr int AGAIN_US = 100000; /* between attempts, and between looks for leaders */
+constexpr int TURN_US = 100000;
+constexpr int64_t NEVER = INT64_MAX;
 
 /* Records of one partition that follow each other. They are one batch. */
 struct run {

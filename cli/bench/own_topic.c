@@ -8,13 +8,13 @@
 #include "proto/base/clock.h"
 #include "proto/base/rng.h"
 
-#define TIMEOUT_MS      30000
-#define ASK_MS          10000
-#define AGAIN_MS        250
-#define RESOURCE_BROKER 4
-#define NOT_TOLD        INT32_MIN
+constexpr int TIMEOUT_MS = 30000;
+constexpr int ASK_MS = 10000;
+constexpr int AGAIN_MS = 250;
+constexpr int RESOURCE_BROKER = 4;
+constexpr int32_t NOT_TOLD = INT32_MIN;
 /* Version 6 has another form. */
-#define DELETE_VERSION 5
+constexpr int DELETE_VERSION = 5;
 
 int64_t own_topic_room(struct cluster *c)
 {

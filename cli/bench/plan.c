@@ -4,9 +4,9 @@
 #include "proto/records.h"
 #include "proto/text/names.h"
 
-#define RATE_MB_MAX     100000
-#define KEPT_UP_PERCENT 90
-#define BUSY_PERCENT    80
+constexpr int RATE_MB_MAX = 100000;
+constexpr int KEPT_UP_PERCENT = 90;
+constexpr int BUSY_PERCENT = 80;
 
 /* Reads MB with up to three decimals. Returns bytes, or 0. */
 static int64_t rate_read(struct slice text)

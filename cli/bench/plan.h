@@ -4,11 +4,11 @@
 #include "cli/bench/latency.h"
 #include "proto/base/slice.h"
 
-#define PLAN_RATES_MAX 32
-#define PLAN_MB        1000000
-#define PLAN_WARM_UP_S 1 /* each step begins with this time, which is not measured */
+constexpr int PLAN_RATES_MAX = 32;
+constexpr int PLAN_MB = 1000000;
+constexpr int PLAN_WARM_UP_S = 1; /* each step begins with this time, which is not measured */
 /* What the fields around a record's value take at most. */
-#define PLAN_RECORD_OVERHEAD 16
+constexpr int PLAN_RECORD_OVERHEAD = 16;
 
 struct plan {
     int64_t partitions, replicas, record_bytes, seconds, linger_ms, in_flight;

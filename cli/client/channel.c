@@ -19,9 +19,9 @@
 #include "proto/frame.h"
 #include "proto/messages.h"
 
-#define READ_BYTES    (256 << 10)
-#define FIRST_OWN_KEY 20000 /* requests from this key on are not Kafka's */
-#define PROBE_MS      3000
+constexpr int READ_BYTES = 256 << 10;
+constexpr int FIRST_OWN_KEY = 20000; /* requests from this key on are not Kafka's */
+constexpr int PROBE_MS = 3000;
 
 /* --- bytes --- */
 
@@ -375,7 +375,7 @@ static int versions_ask(const struct login_rules *r, struct channel *c, struct b
     return rc < 0 ? rc : -EPROTO;
 }
 
-#define HELD_MS_MIN 1500
+constexpr int HELD_MS_MIN = 1500;
 
 int channel_open(const struct login_rules *r, const char *host, int32_t port, struct channel **out,
                  struct buffer *why)

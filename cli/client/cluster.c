@@ -6,14 +6,14 @@
 #include "proto/base/clock.h"
 #include "proto/base/order.h"
 
-#define REQUEST_TIMEOUT_MS 30000
-#define COORDINATOR_MS     20000
-#define AGAIN_MS           50
-#define START_AGAIN_MS     250
-#define CONNECT_AGAIN_MS   3000
-#define REPLACE_MS         500 /* for each step of a connection to a better broker */
-#define REPLACE_PAUSES     10  /* after a failed try, it waits for so many times its duration */
-#define METADATA_VERSION   12
+constexpr int REQUEST_TIMEOUT_MS = 30000;
+constexpr int COORDINATOR_MS = 20000;
+constexpr int AGAIN_MS = 50;
+constexpr int START_AGAIN_MS = 250;
+constexpr int CONNECT_AGAIN_MS = 3000;
+constexpr int REPLACE_MS = 500;    /* for each step of a connection to a better broker */
+constexpr int REPLACE_PAUSES = 10; /* after a failed try, it waits for so many times its duration */
+constexpr int METADATA_VERSION = 12;
 
 /* A wrong address behind a good one only gives a warning, because it may never be needed. */
 int cluster_prepare(struct cluster *c)

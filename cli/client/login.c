@@ -14,8 +14,8 @@
 #include "proto/client/sasl_client.h"
 #include "proto/text/text_file.h"
 
-#define LOGIN_TIMEOUT_MS   10000
-#define CONNECT_TIMEOUT_MS 10000
+constexpr int LOGIN_TIMEOUT_MS = 10000;
+constexpr int CONNECT_TIMEOUT_MS = 10000;
 
 /* A file may name versions or suites that only its other clients know. */
 static int tls_read(struct login_rules *r, struct settings *s)

@@ -4,7 +4,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/order.h"
 
-#define SETTLE_MS 10000 /* how long a partition may be without a leader */
+constexpr int SETTLE_MS = 10000; /* how long a partition may be without a leader */
 
 ORDER_BY(by_partition, struct metadata_partition, partition_index)
 

@@ -4,8 +4,8 @@
 #include "cli/client/cluster.h"
 #include "proto/text/position.h"
 
-#define OFFSET_FIRST (-2)
-#define OFFSET_END   (-1)
+constexpr int OFFSET_FIRST = -2;
+constexpr int OFFSET_END = -1;
 
 struct place {
     struct slice topic;

@@ -4,7 +4,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/order.h"
 
-#define AGAIN_MS 200
+constexpr int AGAIN_MS = 200;
 
 static int cluster_id(struct tool_call *t)
 {

@@ -12,9 +12,9 @@
 #include "proto/base/clock.h"
 #include "proto/text/names.h"
 
-#define WAIT_MS       1000
-#define LOOK_EVERY_MS 5000 /* for new partitions */
-#define LOOK_AGAIN_MS 250  /* while there is none */
+constexpr int WAIT_MS = 1000;
+constexpr int LOOK_EVERY_MS = 5000; /* for new partitions */
+constexpr int LOOK_AGAIN_MS = 250;  /* while there is none */
 
 struct consumer {
     struct tool_call *call;

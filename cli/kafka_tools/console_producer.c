@@ -8,8 +8,8 @@
 #include "proto/base/clock.h"
 #include "proto/text/record_json.h"
 
-#define READ_BYTES (256 << 10)
-#define WAIT_MS    1000
+constexpr int READ_BYTES = 256 << 10;
+constexpr int WAIT_MS = 1000;
 #define PROPERTIES                                                                                 \
     "parse.key parse.headers ignore.error key.separator headers.delimiter headers.separator "      \
     "headers.key.separator null.marker"

@@ -4,7 +4,7 @@
 #include "cli/kafka_tools/tool.h"
 #include "proto/text/names.h"
 
-#define SETTLE_MS 10000
+constexpr int SETTLE_MS = 10000;
 
 /* The partitions from `first` to before `end`, of the topics that match. */
 struct rule {

@@ -2,7 +2,7 @@
 #include "cli/kafka_tools/groups.h"
 #include "cli/kafka_tools/print.h"
 
-#define WIDTH 15
+constexpr int WIDTH = 15;
 
 static void heads_add(struct columns *table, const char *heads, int width)
 {

@@ -8,7 +8,7 @@
 
 #include "cli/output/say.h"
 
-#define DIGITS_MAX 17 /* they tell any two doubles apart */
+constexpr int DIGITS_MAX = 17; /* they tell any two doubles apart */
 
 void print_text(const char *fmt, ...)
 {

@@ -2,8 +2,8 @@
 #include "cli/kafka_tools/tool.h"
 #include "proto/base/clock.h"
 
-#define WAIT_MS  60000 /* Kafka's default.api.timeout.ms */
-#define AGAIN_MS 200
+constexpr int WAIT_MS = 60000; /* Kafka's default.api.timeout.ms */
+constexpr int AGAIN_MS = 200;
 
 int call_settings(struct tool_call *t)
 {

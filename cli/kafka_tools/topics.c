@@ -3,8 +3,8 @@
 
 #include "cli/kafka_tools/print.h"
 
-#define TIMEOUT_MS 25000 /* the broker answers before the request's own timeout */
-#define FAILED     "Error while executing topic command : "
+constexpr int TIMEOUT_MS = 25000; /* the broker answers before the request's own timeout */
+#define FAILED "Error while executing topic command : "
 
 /* Scripts look for Kafka's line on standard output, and for the name of its exception. */
 static int refused(int16_t error_code, struct slice message, struct slice topic)

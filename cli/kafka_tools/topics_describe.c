@@ -7,7 +7,7 @@
 #define REPORTS                                                                                    \
     "under-replicated-partitions unavailable-partitions under-min-isr-partitions "                 \
     "at-min-isr-partitions"
-#define TIMEOUT_MS 25000
+constexpr int TIMEOUT_MS = 25000;
 
 struct description {
     struct tool_call *call;

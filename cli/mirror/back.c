@@ -7,10 +7,10 @@
 #include "proto/base/clock.h"
 #include "proto/base/json.h"
 
-#define AT_ONCE 64 /* partitions; each holds one Fetch answer */
-#define TRIES   5  /* of the last step, because a leader may change just then */
-#define IDLE_MS 200
-#define COPY_MS 60000 /* how long it waits for the mirror at the end */
+constexpr int AT_ONCE = 64; /* partitions; each holds one Fetch answer */
+constexpr int TRIES = 5;    /* of the last step, because a leader may change just then */
+constexpr int IDLE_MS = 200;
+constexpr int COPY_MS = 60000; /* how long it waits for the mirror at the end */
 
 struct going_back {
     struct sides sides;

@@ -5,8 +5,8 @@
 #include "cli/mirror/back.h"
 #include "proto/base/clock.h"
 
-#define RESOURCE_TOPIC 2
-#define BODY_BYTES_MAX (1 << 30)
+constexpr int RESOURCE_TOPIC = 2;
+constexpr int BODY_BYTES_MAX = 1 << 30;
 
 enum { BEFORE, AFTER, DIFFERENCE, BYTES, LIMITS };
 static const char *const NAMES[LIMITS] = {

@@ -5,8 +5,8 @@
 #include "cli/mirror/back.h"
 #include "proto/base/clock.h"
 
-#define IDLE_MS  200
-#define LEAVE_MS 60000
+constexpr int IDLE_MS = 200;
+constexpr int LEAVE_MS = 60000;
 
 struct returning {
     struct sides *sides;

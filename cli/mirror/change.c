@@ -5,9 +5,9 @@
 #include "proto/base/json.h"
 #include "proto/text/names.h"
 
-#define PROMOTE_MS 30000
-#define POLL_MS    25
-#define GRACE_MS   60000 /* a new controller begins the time limit anew */
+constexpr int PROMOTE_MS = 30000;
+constexpr int POLL_MS = 25;
+constexpr int GRACE_MS = 60000; /* a new controller begins the time limit anew */
 
 /* Options that are settings of the mirror. */
 static const char *const SETTINGS[][2] = {

@@ -9,7 +9,7 @@
 #include "cli/commands.h"
 #include "proto/base/clock.h"
 
-#define BODY_BYTES_MAX (1 << 30)
+constexpr int BODY_BYTES_MAX = 1 << 30;
 
 static const char NOT_HERE[] = "the record is missing here";
 static const char NOT_THERE[] = "the record is missing at the source";

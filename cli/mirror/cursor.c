@@ -5,9 +5,9 @@
 #include "proto/base/order.h"
 #include "proto/records_old.h"
 
-#define FETCH_BYTES   (1 << 20)
-#define FETCH_VERSION 12 /* the last one with names */
-#define FETCH_WAIT_MS 500
+constexpr int FETCH_BYTES = 1 << 20;
+constexpr int FETCH_VERSION = 12; /* the last one with names */
+constexpr int FETCH_WAIT_MS = 500;
 
 void cursor_deinit(struct cursor *k)
 {

@@ -3,12 +3,12 @@
 
 #include "proto/base/clock.h"
 
-#define PRODUCE_VERSION 11 /* later ones begin transactions of version 2 */
-#define TXN_VERSION     3
-#define PRODUCE_MS      25000
-#define TXN_TIMEOUT_MS  900000 /* the most that Kafka allows by default */
-#define REQUEST_BYTES   (4 << 20)
-#define PRODUCER_AT     43 /* in a batch: producer id, epoch, sequence */
+constexpr int PRODUCE_VERSION = 11; /* later ones begin transactions of version 2 */
+constexpr int TXN_VERSION = 3;
+constexpr int PRODUCE_MS = 25000;
+constexpr int TXN_TIMEOUT_MS = 900000; /* the most that Kafka allows by default */
+constexpr int REQUEST_BYTES = 4 << 20;
+constexpr int PRODUCER_AT = 43; /* in a batch: producer id, epoch, sequence */
 
 /* The producer that stands in for one of this cluster, in one partition. Its transactional id says
  * which, so that a later run finds a transaction that an earlier one has left open. */

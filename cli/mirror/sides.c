@@ -9,10 +9,10 @@
 #include "proto/base/clock.h"
 #include "proto/base/json.h"
 
-#define SETTLE_MS  30000 /* how long a partition may be without a leader */
-#define REQUEST_MS 30000
-#define AGAIN_MS   1000
-#define PROBE_S    3 /* so soon after its restart, a machine refuses the connection */
+constexpr int SETTLE_MS = 30000; /* how long a partition may be without a leader */
+constexpr int REQUEST_MS = 30000;
+constexpr int AGAIN_MS = 1000;
+constexpr int PROBE_S = 3; /* so soon after its restart, a machine refuses the connection */
 
 static int require(const struct cluster *c)
 {

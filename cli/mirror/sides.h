@@ -53,4 +53,4 @@ struct lead {
 /* Call it after an error. If it returns true, the leader was looked up again and the request may be
  * repeated. Errors that do not pass, and the deadline (clock_monotonic_ms), return false. */
 bool lead_again(struct lead *l, int16_t error_code, int64_t deadline_ms);
-#define LEAD_PATIENCE_MS 60000
+constexpr int LEAD_PATIENCE_MS = 60000;

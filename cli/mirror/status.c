@@ -5,7 +5,7 @@
 #include "cli/output/table.h"
 #include "proto/text/mirror_json.h"
 
-#define EVENTS_SHOWN 10
+constexpr int EVENTS_SHOWN = 10;
 
 static void number_add(struct table *t, int64_t value)
 {

@@ -14,8 +14,8 @@
 #include "cli/records/folder.h"
 #include "proto/base/map.h"
 
-#define BODY_BYTES_MAX (64 << 20)
-#define NAME_DIGITS    20
+constexpr int BODY_BYTES_MAX = 64 << 20;
+constexpr int NAME_DIGITS = 20;
 
 enum record_type { PUT_USER = 11, REMOVE_USER = 22, TXN_BEGIN = 23, TXN_END = 24, TXN_ABORT = 25 };
 

@@ -8,7 +8,7 @@
 #include "proto/base/json.h"
 #include "proto/text/text_file.h"
 
-#define CATCH_UP_MS 10000
+constexpr int CATCH_UP_MS = 10000;
 
 struct verifying {
     struct sides sides;

@@ -18,8 +18,8 @@
 #include "proto/base/logging.h"
 #include "proto/text/names.h"
 
-#define CONNECT_MS 3000
-#define ANSWER_MS  15000 /* enough for a frozen broker, and then for an election */
+constexpr int CONNECT_MS = 3000;
+constexpr int ANSWER_MS = 15000; /* enough for a frozen broker, and then for an election */
 
 static void prepare(void)
 {

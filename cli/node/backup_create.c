@@ -31,17 +31,17 @@
 #include "proto/base/json.h"
 #include "proto/text/progress.h"
 
-#define ROUNDS_MAX     20
-#define ROUNDS_FEW     10 /* for what more rounds would hardly mend */
-#define STARTS_MAX     5  /* times that one round follows the start of a log */
-#define FETCH_BYTES    (8 << 20)
-#define FETCH_VERSION  13 /* the first one that names a topic by its id */
-#define FETCH_WAIT_MS  500
-#define SETTLE_MS      2000
-#define OUTDATED_BYTES (16 << 20) /* of a compacted log, which are not worth a new copy */
-#define METADATA_MS    600000
-#define PURGES_WAIT_MS 10000 /* ends the wait if this command dies */
-#define AGAIN          (-1)  /* beside the exit statuses: try once more */
+constexpr int ROUNDS_MAX = 20;
+constexpr int ROUNDS_FEW = 10; /* for what more rounds would hardly mend */
+constexpr int STARTS_MAX = 5;  /* times that one round follows the start of a log */
+constexpr int FETCH_BYTES = 8 << 20;
+constexpr int FETCH_VERSION = 13; /* the first one that names a topic by its id */
+constexpr int FETCH_WAIT_MS = 500;
+constexpr int SETTLE_MS = 2000;
+constexpr int OUTDATED_BYTES = 16 << 20; /* of a compacted log, which are not worth a new copy */
+constexpr int METADATA_MS = 600000;
+constexpr int PURGES_WAIT_MS = 10000; /* ends the wait if this command dies */
+constexpr int AGAIN = -1;             /* beside the exit statuses: try once more */
 
 struct creating {
     struct cluster *c;

@@ -4,8 +4,8 @@
 #include "broker/core/net/tls_pack.h"
 #include "proto/base/buffer.h"
 
-#define CERTIFICATE_AUTHORITY_DAYS (20 * 365)
-#define CERTIFICATE_NODE_DAYS      (5 * 365)
+constexpr int CERTIFICATE_AUTHORITY_DAYS = 20 * 365;
+constexpr int CERTIFICATE_NODE_DAYS = 5 * 365;
 
 /* Appends the certificate and the key of a new authority, as PEM. */
 void certificate_make_authority(struct buffer *pem);

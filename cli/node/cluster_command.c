@@ -13,9 +13,9 @@
 #include "cli/node/node_file.h"
 #include "coord/quorum/sql.h"
 
-#define CONNECT_MS 40000
+constexpr int CONNECT_MS = 40000;
 /* A node that is merely starting accepts clients by then, and has a better report to give. */
-#define STARTING_MS 5000
+constexpr int STARTING_MS = 5000;
 
 /* --- connecting --- */
 

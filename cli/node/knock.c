@@ -8,8 +8,8 @@
 #include "cli/client/channel.h"
 #include "proto/messages.h"
 
-#define ANSWER_MS        3000
-#define METADATA_VERSION 4
+constexpr int ANSWER_MS = 3000;
+constexpr int METADATA_VERSION = 4;
 
 static int on_certificate_wanted(SSL *ssl, void *wanted)
 {

@@ -14,7 +14,7 @@
 #include "proto/base/rng.h"
 #include "proto/text/text_file.h"
 
-#define PASSWORD_MAX 1024
+constexpr int PASSWORD_MAX = 1024;
 
 /* Reads a line without its end. Windows pipes text with a byte order mark, or as UTF-16. */
 static bool read_line(char line[PASSWORD_MAX])

@@ -27,7 +27,7 @@
 #include "proto/text/properties.h"
 #include "replication/log/files/fs.h"
 
-#define PASSWORD_BYTES_MAX 1024
+constexpr int PASSWORD_BYTES_MAX = 1024;
 
 struct named_node {
     int32_t id;

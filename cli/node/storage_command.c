@@ -14,7 +14,7 @@
 #include "proto/base/logging.h"
 #include "proto/base/rng.h"
 
-#define EXIT_USAGE 2
+constexpr int EXIT_USAGE = 2;
 
 static const char LETTERS[] = "c:S:gt:r:f:sNI:";
 static const struct option OPTIONS[] = {{"config", required_argument, nullptr, 'c'},

@@ -5,10 +5,10 @@
 #include "proto/base/crc32c.h"
 
 /* Positions in a batch (proto/records.h). */
-#define CRC_AT        17
-#define ATTRIBUTES_AT 21
-#define PRODUCER_AT   43
-#define COUNT_AT      57
+constexpr int CRC_AT = 17;
+constexpr int ATTRIBUTES_AT = 21;
+constexpr int PRODUCER_AT = 43;
+constexpr int COUNT_AT = 57;
 
 /* Returns the batch's place in `outcomes`, from 1; 0: it has none. */
 static size_t place_of(struct topic_batches *t, const struct batch_header *h)

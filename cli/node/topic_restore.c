@@ -22,9 +22,9 @@
 #include "proto/restore_marks.h"
 #include "proto/text/progress.h"
 
-#define TIMEOUT_MS     30000
-#define REQUEST_BYTES  (1 << 20)
-#define TOPIC_RESOURCE 2
+constexpr int TIMEOUT_MS = 30000;
+constexpr int REQUEST_BYTES = 1 << 20;
+constexpr int TOPIC_RESOURCE = 2;
 
 /* The topic has these settings until it is whole. DeleteRecords needs the second one. */
 static const char *const MEANWHILE[][2] = {{"max.message.bytes", "0"},

@@ -6,7 +6,7 @@
 
 #include "cli/output/say.h"
 
-#define COLUMNS_MAX 16
+constexpr int COLUMNS_MAX = 16;
 
 void table_add_text(struct table *t, struct slice text)
 {

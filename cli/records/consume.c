@@ -7,7 +7,7 @@
 #include "proto/base/clock.h"
 #include "proto/text/names.h"
 
-#define WAIT_MS 1000
+constexpr int WAIT_MS = 1000;
 
 static volatile sig_atomic_t interrupted;
 

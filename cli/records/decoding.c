@@ -1,7 +1,7 @@
 /* See decoding.h. */
 #include "cli/records/decoding.h"
 
-#define NAMED_MAX 10
+constexpr int NAMED_MAX = 10;
 
 int decoding_start(struct decoding *d, struct cluster *c, const struct args *a)
 {

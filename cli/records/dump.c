@@ -14,7 +14,7 @@
 #include "cli/records/format.h"
 #include "proto/base/map.h"
 
-#define BODY_BYTES_MAX (1 << 30)
+constexpr int BODY_BYTES_MAX = 1 << 30;
 
 enum outcome { UNKNOWN, COMMITTED, ABORTED };
 

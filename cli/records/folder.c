@@ -14,9 +14,9 @@
 #include "cli/output/say.h"
 #include "proto/base/order.h"
 
-#define NAME_DIGITS 20
-#define READ_BYTES  (1 << 20)
-#define BLOCK_BYTES 4096
+constexpr int NAME_DIGITS = 20;
+constexpr int READ_BYTES = 1 << 20;
+constexpr int BLOCK_BYTES = 4096;
 
 ORDER_BY_VALUE(compare_offsets, int64_t)
 

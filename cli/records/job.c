@@ -16,9 +16,9 @@
 #include "proto/base/clock.h"
 #include "proto/base/ids.h"
 
-#define GRACE_MS      2000
-#define KEY_BYTES_MAX 32768 /* the kernel limits the environment */
-#define LOOK_MS       10    /* where the kernel has no descriptors for processes */
+constexpr int GRACE_MS = 2000;
+constexpr int KEY_BYTES_MAX = 32768; /* the kernel limits the environment */
+constexpr int LOOK_MS = 10;          /* where the kernel has no descriptors for processes */
 
 static void text_export(const char *name, struct slice value)
 {

@@ -12,11 +12,11 @@
 #include "proto/text/position.h"
 #include "proto/text/record_json.h"
 
-#define SECONDS_FROM      946684800LL       /* the year 2000 in seconds */
-#define MILLISECONDS_FROM 100000000000LL    /* the year 1973 in milliseconds */
-#define MICROSECONDS_FROM 100000000000000LL /* the year 1973 in microseconds */
-#define NO_TIME           -1
-#define AS_VALUE          "To send each line as a value, leave out --json"
+constexpr int64_t SECONDS_FROM = 946684800LL;            /* the year 2000 in seconds */
+constexpr int64_t MILLISECONDS_FROM = 100000000000LL;    /* the year 1973 in milliseconds */
+constexpr int64_t MICROSECONDS_FROM = 100000000000000LL; /* the year 1973 in microseconds */
+constexpr int NO_TIME = -1;
+#define AS_VALUE "To send each line as a value, leave out --json"
 
 enum member { KEY, VALUE, TIME, HEADERS, PARTITION, TOPIC, PLACE };
 

@@ -7,13 +7,13 @@
 #include "proto/base/ids.h"
 #include "proto/base/rng.h"
 
-#define ASK_MS               5000
-#define AGAIN_MS             200
-#define REBALANCE_TIMEOUT_MS 60000
-#define COMMIT_EVERY_MS      5000
-#define LOST_MAX_MS          60000
-#define EPOCH_LEAVE          (-1)
-#define COMMIT_BY_ID         10 /* a broker without this version gets the topic names */
+constexpr int ASK_MS = 5000;
+constexpr int AGAIN_MS = 200;
+constexpr int REBALANCE_TIMEOUT_MS = 60000;
+constexpr int COMMIT_EVERY_MS = 5000;
+constexpr int LOST_MAX_MS = 60000;
+constexpr int EPOCH_LEAVE = -1;
+constexpr int COMMIT_BY_ID = 10; /* a broker without this version gets the topic names */
 
 enum position_kind reset_position(const struct settings *s)
 {

@@ -6,7 +6,7 @@
 
 #include "proto/base/clock.h"
 
-#define FLUSH_BYTES (256 << 10)
+constexpr int FLUSH_BYTES = 256 << 10;
 
 void printer_flush(struct printer *p)
 {

@@ -16,9 +16,9 @@
 #include "proto/text/record_json.h"
 #include "proto/text/text_file.h"
 
-#define READ_BYTES      (256 << 10)
+constexpr int READ_BYTES = 256 << 10;
 #define BYTE_ORDER_MARK "\xef\xbb\xbf"
-#define WAIT_MS         1000
+constexpr int WAIT_MS = 1000;
 
 struct input {
     struct records_producer producer;

@@ -7,15 +7,15 @@
 #include "proto/base/rng.h"
 #include "proto/partitioner.h"
 
-#define BATCH_BYTES     1000000 /* Kafka's default limit is 1,048,588 */
-#define STICKY_BYTES    100000  /* then records without a key go to another partition */
-#define REQUEST_BYTES   (16 << 20)
-#define PRODUCE_VERSION 12 /* later ones name topics by their ids */
-#define ACKS_MS         30000
-#define DELIVERY_MS     120000
-#define LOOK_EVERY_MS   100
-#define SILENT_MS       2000 /* without an answer for this long, leaders are looked up again */
-#define CREATED_MS      2000 /* a topic that the broker creates for us is there by then */
+constexpr int BATCH_BYTES = 1000000; /* Kafka's default limit is 1,048,588 */
+constexpr int STICKY_BYTES = 100000; /* then records without a key go to another partition */
+constexpr int REQUEST_BYTES = 16 << 20;
+constexpr int PRODUCE_VERSION = 12; /* later ones name topics by their ids */
+constexpr int ACKS_MS = 30000;
+constexpr int DELIVERY_MS = 120000;
+constexpr int LOOK_EVERY_MS = 100;
+constexpr int SILENT_MS = 2000;  /* without an answer for this long, leaders are looked up again */
+constexpr int CREATED_MS = 2000; /* a topic that the broker creates for us is there by then */
 
 /* --- start --- */
 

@@ -14,15 +14,15 @@
 #include "proto/base/map.h"
 #include "proto/records.h"
 
-#define WAIT_MS        500 /* for records, divided among the leaders */
-#define ANSWER_MS      15000
-#define RENEW_MS       1000 /* a renewal also tells whether the lock is lost */
-#define AGAIN_MS       100
-#define RECORDS_MAX    500
-#define FETCH_BYTES    (16 << 20)
-#define BODY_BYTES_MAX (1u << 30)
-#define VERSION_RENEW  2
-#define MODE_EXACT     1 /* record_limit (KIP-1206) */
+constexpr int WAIT_MS = 500; /* for records, divided among the leaders */
+constexpr int ANSWER_MS = 15000;
+constexpr int RENEW_MS = 1000; /* a renewal also tells whether the lock is lost */
+constexpr int AGAIN_MS = 100;
+constexpr int RECORDS_MAX = 500;
+constexpr int FETCH_BYTES = 16 << 20;
+constexpr unsigned BODY_BYTES_MAX = 1u << 30;
+constexpr int VERSION_RENEW = 2;
+constexpr int MODE_EXACT = 1; /* record_limit (KIP-1206) */
 
 enum { LOST = -1, GAP, ACCEPT, RELEASE, REJECT, RENEW };
 enum { SHELL_CANNOT_RUN = 126, SHELL_NOT_FOUND = 127 };

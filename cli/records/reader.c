@@ -8,15 +8,15 @@
 #include "proto/base/order.h"
 #include "proto/records.h"
 
-#define FETCH_WAIT_MS   500
-#define FETCH_BYTES     (50 << 20)
-#define PARTITION_BYTES (1 << 20)
-#define BODY_BYTES_MAX  (1u << 30)
-#define LOOK_EVERY_MS   100
-#define SILENT_MS       5000
-#define SILENCE_MAX_MS  60000 /* reading ends if no broker answers for this long */
-#define FETCH_BY_NAME   12    /* the last version with topic names */
-#define FETCH_BY_ID     13
+constexpr int FETCH_WAIT_MS = 500;
+constexpr int FETCH_BYTES = 50 << 20;
+constexpr int PARTITION_BYTES = 1 << 20;
+constexpr unsigned BODY_BYTES_MAX = 1u << 30;
+constexpr int LOOK_EVERY_MS = 100;
+constexpr int SILENT_MS = 5000;
+constexpr int SILENCE_MAX_MS = 60000; /* reading ends if no broker answers for this long */
+constexpr int FETCH_BY_NAME = 12;     /* the last version with topic names */
+constexpr int FETCH_BY_ID = 13;
 
 void reader_start(struct reader *r, struct cluster *c, reader_deliver *deliver, void *arg)
 {

@@ -8,10 +8,10 @@
 #include "cli/commands.h"
 #include "proto/text/names.h"
 
-#define TIMEOUT_MS      30000
-#define RETRIES         3
-#define RESOURCE_BROKER 4
-#define NAME_IT         "Add --registry URL, or " SR_URL " to the profile"
+constexpr int TIMEOUT_MS = 30000;
+constexpr int RETRIES = 3;
+constexpr int RESOURCE_BROKER = 4;
+#define NAME_IT "Add --registry URL, or " SR_URL " to the profile"
 
 static bool is_one_of(const char *host, const char *hosts)
 {

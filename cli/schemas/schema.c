@@ -6,9 +6,9 @@
 #include "cli/schemas/connect.h"
 #include "cli/schemas/schema_file.h"
 
-#define NO_SUBJECT      40401
-#define SUBJECT_DELETED 40404
-#define VERSION_DELETED 40406
+constexpr int NO_SUBJECT = 40401;
+constexpr int SUBJECT_DELETED = 40404;
+constexpr int VERSION_DELETED = 40406;
 
 struct job {
     const struct args *args;

@@ -3,8 +3,8 @@
 #include "coord/image/image_mirrors.h"
 #include "proto/text/names.h"
 
-#define FAILURES_MS 20000 /* how long a broker or a coordinator may be away */
-#define SHOWN_MAX   50    /* differences of one kind, and as many accepted ones */
+constexpr int FAILURES_MS = 20000; /* how long a broker or a coordinator may be away */
+constexpr int SHOWN_MAX = 50;      /* differences of one kind, and as many accepted ones */
 
 static const struct kind {
     const char *name;

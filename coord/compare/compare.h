@@ -4,7 +4,7 @@
 #include "proto/errors.h"
 #include "proto/messages.h"
 
-#define COMPARE_ANY_BROKER (-1)
+constexpr int COMPARE_ANY_BROKER = -1;
 
 enum compare_side { AT_SOURCE, AT_COPY };
 

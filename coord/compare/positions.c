@@ -1,7 +1,7 @@
 /* Compares where groups are: committed offsets, and the start offsets of queues. */
 #include "coord/compare/look.h"
 
-#define GROUPS_AT_ONCE 500
+constexpr int GROUPS_AT_ONCE = 500;
 
 struct position {
     struct slice group;

@@ -8,9 +8,9 @@
 #include "proto/formats/schema.h"
 #include "proto/text/names.h"
 
-#define SUBJECTS_AT_ONCE 200
-#define SUBJECTS_MAX     1000000
-#define WHAT             "the schemas"
+constexpr int SUBJECTS_AT_ONCE = 200;
+constexpr int SUBJECTS_MAX = 1000000;
+#define WHAT "the schemas"
 
 /* They change what clients get, or what they may register. */
 #define OTHER_SETTINGS                                                                             \

@@ -5,7 +5,7 @@
 #include "coord/image/image_mirrors.h"
 #include "coord/image/topic_config.h"
 
-#define AT_ONCE 200
+constexpr int AT_ONCE = 200;
 
 enum { OF_TOPIC = 2, OF_BROKER = 4, OF_GROUP = 32 };
 

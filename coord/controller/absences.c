@@ -6,7 +6,7 @@
 #include "coord/image/level.h"
 
 /* Two or more brokers are many if they are more than one in this number. */
-#define FEW 4
+constexpr int FEW = 4;
 
 void absences_deinit(struct absences *a)
 {

@@ -12,11 +12,11 @@
 #include "proto/base/order.h"
 
 /* Most preferred leaderships that change in one round. They copy nothing. */
-#define LEADS_MAX 50
+constexpr int LEADS_MAX = 50;
 /* A smaller difference in bytes between two brokers is not worth an exchange. */
-#define BYTES_MIN (INT64_C(64) << 20)
+constexpr int64_t BYTES_MIN = INT64_C(64) << 20;
 /* Balancing begins at this many times the difference at which it ends. */
-#define UNEVEN 3
+constexpr int UNEVEN = 3;
 
 struct load *balance_load(struct balance *b, int32_t node_id)
 {

@@ -3,7 +3,8 @@
 
 #include <stdlib.h>
 
-#define WALL_MS_MAX (INT64_MAX / 4) /* sums and differences of smaller times cannot overflow */
+constexpr int64_t WALL_MS_MAX =
+    INT64_MAX / 4; /* sums and differences of smaller times cannot overflow */
 
 void clocks_deinit(struct clocks *c)
 {

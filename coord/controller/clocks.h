@@ -15,8 +15,8 @@
 #include "proto/base/clock_vote.h"
 #include "proto/base/vec.h"
 
-#define CLOCKS_SILENCE_MS (10 * 60 * 1000)
-#define CLOCK_NOT_TOLD    (-1)
+constexpr int CLOCKS_SILENCE_MS = 10 * 60 * 1000;
+constexpr int CLOCK_NOT_TOLD = -1;
 
 struct heard_clock {
     int32_t node_id;

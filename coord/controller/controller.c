@@ -18,21 +18,21 @@
 
 /* A command is proposed again if it had no visible effect after this time, because it may have been
  * lost. */
-#define REPEAT_MS 1000
+constexpr int REPEAT_MS = 1000;
 /* How often to try to connect to a broker that has no connection. */
-#define PROBE_MS 200
+constexpr int PROBE_MS = 200;
 /* Maximum age of partition sizes while replicas are balanced. Older ones are asked for again. */
-#define SIZES_MS 60000
+constexpr int SIZES_MS = 60000;
 /* Disks must be uneven in this many checks in a row. Retention and bursts of writes make them
  * uneven for a while. */
-#define UNEVEN_CHECKS 3
+constexpr int UNEVEN_CHECKS = 3;
 /* After its demotion, a broker has this time to join the ISRs. Then it leads again. */
-#define REJOIN_MS 5000
+constexpr int REJOIN_MS = 5000;
 /* A controller that is active again within this time goes on with its waits. Otherwise frequent
  * elections would keep them from ever ending. */
-#define RESUME_MS 3600000
+constexpr int RESUME_MS = 3600000;
 /* Most elections in one command, so that a log entry stays small. */
-#define REBALANCE_MAX 1000
+constexpr int REBALANCE_MAX = 1000;
 
 struct session {
     int32_t node_id;

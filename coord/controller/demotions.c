@@ -10,13 +10,14 @@
 #include "proto/base/backoff.h"
 #include "proto/base/logging.h"
 
-#define SLOW_LASTS_MS 3000
-#define FINDING_MS    3000        /* for the reports, after the stall time */
-#define REPEAT_MS     1000        /* a command may get lost */
-#define MEASURED_MAX  (1LL << 40) /* bounds reported times, so that no product overflows */
-#define LONG_AGO_MS   (-MEASURED_MAX)
-#define NOT_RELIEVED  INT64_MAX
-#define RECOVERED     SLICE("it has failed before, and must stay well for longer to lead again")
+constexpr int SLOW_LASTS_MS = 3000;
+constexpr int FINDING_MS = 3000; /* for the reports, after the stall time */
+constexpr int REPEAT_MS = 1000;  /* a command may get lost */
+constexpr int64_t MEASURED_MAX = 1LL
+                                 << 40; /* bounds reported times, so that no product overflows */
+constexpr int64_t LONG_AGO_MS = -MEASURED_MAX;
+constexpr int64_t NOT_RELIEVED = INT64_MAX;
+#define RECOVERED SLICE("it has failed before, and must stay well for longer to lead again")
 
 /* An index that should follow another one. */
 struct progress {

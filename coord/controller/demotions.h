@@ -16,9 +16,9 @@
 #include "coord/metadata/command.h"
 #include "proto/base/vec.h"
 
-#define DEMOTION_WAIT_MS     5000
-#define DEMOTION_WAIT_MS_MAX 600000
-#define DEMOTION_FORGET_MS   3600000 /* after so long without one, the count begins anew */
+constexpr int DEMOTION_WAIT_MS = 5000;
+constexpr int DEMOTION_WAIT_MS_MAX = 600000;
+constexpr int DEMOTION_FORGET_MS = 3600000; /* after so long without one, the count begins anew */
 
 /* What a hello says. */
 struct health_report {

@@ -6,14 +6,15 @@
 
 #include "proto/base/vec.h"
 
-#define STALL_MS_MIN    2000
-#define SUSPECT_MS      400  /* what stands still for so long is watched closely */
-#define FRESH_MS        1000 /* an older sync says nothing about a disk */
-#define ONE_FILE_STALLS 10   /* while other syncs end, a large one may take so many stall times */
+constexpr int STALL_MS_MIN = 2000;
+constexpr int SUSPECT_MS = 400; /* what stands still for so long is watched closely */
+constexpr int FRESH_MS = 1000;  /* an older sync says nothing about a disk */
+constexpr int ONE_FILE_STALLS =
+    10; /* while other syncs end, a large one may take so many stall times */
 /* A slow folder takes at least this time, and this multiple of its peers' time. */
-#define SLOW_US        25000
-#define SLOW_FACTOR    8
-#define PATH_SHOWN_MAX 250
+constexpr int SLOW_US = 25000;
+constexpr int SLOW_FACTOR = 8;
+constexpr int PATH_SHOWN_MAX = 250;
 
 int64_t health_stall_ms(int64_t session_timeout_ms)
 {

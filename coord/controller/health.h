@@ -19,14 +19,14 @@
 
 #include "coord/image/demotion.h"
 
-#define HEALTH_PINGS       32 /* losses are counted among so many pings */
-#define HEALTH_LOSSES      4  /* so many of them make a lossy link */
-#define HEALTH_SPANS       8  /* a standstill is remembered in so many parts of the stall time */
-#define HEALTH_FOLDER_BITS 64
-#define HEALTH_ALL_FOLDERS UINT64_MAX
+constexpr int HEALTH_PINGS = 32; /* losses are counted among so many pings */
+constexpr int HEALTH_LOSSES = 4; /* so many of them make a lossy link */
+constexpr int HEALTH_SPANS = 8;  /* a standstill is remembered in so many parts of the stall time */
+constexpr int HEALTH_FOLDER_BITS = 64;
+constexpr uint64_t HEALTH_ALL_FOLDERS = UINT64_MAX;
 /* A report stands until the next one. With rarer hellos, a peer's quick syncs of the past would
  * outlast the trial of a broker whose slowness it shares. */
-#define HEALTH_HELLO_MS_MAX 2000
+constexpr int HEALTH_HELLO_MS_MAX = 2000;
 
 /* As in replication/replicas/folder_health.h. */
 struct health_folder {

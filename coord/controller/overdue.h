@@ -6,14 +6,14 @@
 #include "proto/base/map.h"
 #include "proto/handover.h"
 
-#define OVERDUE_MS      (HANDOVER_MAX_MS + 3000)
-#define OVERDUE_LOOK_MS 250
+constexpr int OVERDUE_MS = HANDOVER_MAX_MS + 3000;
+constexpr int OVERDUE_LOOK_MS = 250;
 /* A slow leader needs a few of its syncs to learn of its successor. But writes wait meanwhile, and
  * a demotion shall cost them less than 5 s. */
-#define OVERDUE_DEMOTED_MS 3000
+constexpr int OVERDUE_DEMOTED_MS = 3000;
 /* That short time begins anew while the successor has been silent for so long, because the wait is
  * then not the leader's fault. With the default session, it is fenced by then. */
-#define OVERDUE_SUCCESSOR_MS 1500
+constexpr int OVERDUE_SUCCESSOR_MS = 1500;
 
 /* All zero at first. */
 struct overdue {

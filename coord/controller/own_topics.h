@@ -4,7 +4,7 @@
 #include "coord/image/image.h"
 #include "proto/base/buffer.h"
 
-#define OWN_TOPIC_REPLICAS 3
+constexpr int OWN_TOPIC_REPLICAS = 3;
 
 /* Whether this broker takes a new replica now. */
 bool own_topic_may_use(const struct image *img, const struct image_broker *b);

@@ -9,7 +9,7 @@
 #include "proto/base/slice.h"
 #include "proto/base/vec.h"
 
-#define REACH_ERROR_SIZE 120
+constexpr int REACH_ERROR_SIZE = 120;
 
 enum reach_answer {
     REACH_SILENT, /* the node could not be asked */

@@ -7,7 +7,7 @@
 #include "coord/image/offline.h"
 #include "coord/metadata/voters.h"
 
-#define SHOWN_MAX 20 /* most lines of one kind */
+constexpr int SHOWN_MAX = 20; /* most lines of one kind */
 
 struct report {
     const struct image *img;

@@ -9,13 +9,13 @@
 #include "coord/image/min_isr.h"
 #include "coord/metadata/voters.h"
 
-#define SHOWN_MAX 20 /* most lines of one kind */
+constexpr int SHOWN_MAX = 20; /* most lines of one kind */
 /* A follower under a load always lacks something, so lacking nothing cannot be asked. One that had
  * the whole log so recently keeps up. For the others the bytes count: they may just have left the
  * ISR, or their partition was idle. Even a slow disk or link copies so few at once. */
-#define BEHIND_MS_MAX    5000
-#define LACKED_BYTES_MAX (256 << 10)
-#define NO_RESERVE       INT64_MAX
+constexpr int BEHIND_MS_MAX = 5000;
+constexpr int LACKED_BYTES_MAX = 256 << 10;
+constexpr int64_t NO_RESERVE = INT64_MAX;
 
 struct restart {
     const struct image *img;

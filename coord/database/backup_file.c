@@ -10,7 +10,7 @@
 #include "coord/image/image_mirrors.h"
 #include "proto/base/order.h"
 
-#define FORMAT 1
+constexpr int FORMAT = 1;
 #define ENDS                                                                                       \
     " backup_ends(topic_id BLOB, partition INTEGER, end_before INTEGER,"                           \
     " PRIMARY KEY(topic_id, partition)) WITHOUT ROWID"

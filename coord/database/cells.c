@@ -4,7 +4,7 @@
 #include "proto/base/json.h"
 #include "proto/base/vec.h"
 
-#define EXACT_MAX ((int64_t)1 << 53)
+constexpr int64_t EXACT_MAX = (int64_t)1 << 53;
 
 void cell_text(struct buffer *b, sqlite3_stmt *row, int column)
 {

@@ -11,8 +11,8 @@
 
 #include "proto/base/logging.h"
 
-#define ROOM_WAIT_MS   100 /* between two checks of a full disk */
-#define ROOM_BYTES_MIN (64 << 10)
+constexpr int ROOM_WAIT_MS = 100; /* between two checks of a full disk */
+constexpr int ROOM_BYTES_MIN = 64 << 10;
 
 #define FROM_PARTITION_ON                                                                          \
     " partition, committed_offset, leader_epoch, metadata, commit_time_ms, expire_time_ms"

@@ -62,8 +62,8 @@ int64_t database_changed_index(const struct database *s);
 /* Limits for the metadata. libraft writes a snapshot with one system call, which can write up to 2
  * GiB. The rest is for commands that are not refused. Below LEVEL_LARGE_METADATA, a snapshot has at
  * most 1 GiB. */
-#define DATABASE_BYTES_MAX        (3LL << 29)
-#define DATABASE_BYTES_MAX_BEFORE (3LL << 28)
+constexpr int64_t DATABASE_BYTES_MAX = 3LL << 29;
+constexpr int64_t DATABASE_BYTES_MAX_BEFORE = 3LL << 28;
 /* database_size.c. */
 void database_limit(struct database *s, int64_t bytes_max);
 /* Call it after each entry. */
@@ -123,7 +123,7 @@ typedef void database_group_found(void *arg, struct slice id, struct slice blob)
 [[nodiscard]] int database_each_group(struct database *s, database_group_found *found, void *arg);
 typedef void database_offset_found(void *arg, struct slice group, const struct committed_offset *o);
 /* How many deleted topics and moved replicas are remembered, together. All nodes must agree. */
-#define DATABASE_REMOVALS_MAX 100000
+constexpr int DATABASE_REMOVALS_MAX = 100000;
 /* Tells of each deleted topic (partition -1), and of each replica that moved away from the node. */
 typedef void database_removal_found(void *arg, struct uuid topic_id, int32_t partition);
 [[nodiscard]] int database_each_removal(struct database *s, int32_t node_id,

@@ -36,9 +36,9 @@ enum database_statement {
     DATABASE_STATEMENTS
 };
 
-#define DATABASE_READERS_KEPT 8
+constexpr int DATABASE_READERS_KEPT = 8;
 /* The largest snapshot in one piece, as older software needs it. */
-#define DATABASE_WHOLE_MAX (1LL << 30)
+constexpr int64_t DATABASE_WHOLE_MAX = 1LL << 30;
 
 struct database_reader {
     sqlite3 *db;
@@ -46,7 +46,7 @@ struct database_reader {
     sqlite3_stmt *group, *parts, *groups, *each_group, *txn, *txns, *removals;
 };
 
-#define DATABASE_KEYS_MAX 8
+constexpr int DATABASE_KEYS_MAX = 8;
 
 struct database_table {
     sqlite3_stmt *put;

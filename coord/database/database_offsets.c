@@ -7,7 +7,7 @@
 
 #include "coord/database/database_internal.h"
 
-#define STEP_MAX 8 /* passing over more rows costs as much as finding one */
+constexpr int STEP_MAX = 8; /* passing over more rows costs as much as finding one */
 
 /* NULL: this row is passed over. */
 static const struct change *change_of(sqlite3_context *call, sqlite3_value *partition)

@@ -7,8 +7,8 @@
 #include "coord/database/database_internal.h"
 #include "proto/base/logging.h"
 
-#define MEASURE_ENTRIES 16
-#define MEASURE_BYTES   (64 << 10)
+constexpr int MEASURE_ENTRIES = 16;
+constexpr int MEASURE_BYTES = 64 << 10;
 
 static int64_t most(const struct database *s)
 {

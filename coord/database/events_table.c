@@ -10,7 +10,7 @@
 #include "proto/base/logging.h"
 #include "proto/base/map.h"
 
-#define PARTITIONS_SHOWN 400 /* bytes of a list in an answer */
+constexpr int PARTITIONS_SHOWN = 400; /* bytes of a list in an answer */
 
 /* `partitions` may be long. It comes last, so that a search by other columns does not read it. */
 #define COLUMNS                                                                                    \

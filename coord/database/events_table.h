@@ -10,8 +10,8 @@
 #include "proto/base/vec.h"
 #include "proto/text/events_row.h"
 
-#define EVENTS_FILE     "events.db"
-#define EVENTS_ORIGINAL (-1)
+#define EVENTS_FILE "events.db"
+constexpr int EVENTS_ORIGINAL = -1;
 
 struct events_table;
 

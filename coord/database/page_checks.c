@@ -10,8 +10,8 @@
 #include "proto/base/thread.h"
 #include "proto/base/vec.h"
 
-#define PAGE_BYTES 4096
-#define UNKNOWN    0
+constexpr int PAGE_BYTES = 4096;
+constexpr int UNKNOWN = 0;
 
 /* By position / PAGE_BYTES. In the WAL there are headers between the pages, but each page still
  * has a number of its own. */

@@ -12,7 +12,7 @@
 #include "coord/metadata/txn.h"
 #include "proto/restore_marks.h"
 
-#define EPOCH_LAST (INT16_MAX - 1) /* that a producer can have */
+constexpr int EPOCH_LAST = INT16_MAX - 1; /* that a producer can have */
 
 static const char LOGS[] =
     "SELECT topics.name, topic_id, partition, leader_epoch, start_offset, end_offset, entries,"

@@ -10,7 +10,7 @@
 #include "proto/base/buffer.h"
 #include "proto/base/vec.h"
 
-#define POINT_REASON_SIZE 200
+constexpr int POINT_REASON_SIZE = 200;
 
 /* A row of `point_logs`: what a backup has of a partition. */
 struct point_saved {

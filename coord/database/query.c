@@ -13,12 +13,12 @@
 #include "proto/base/json.h"
 #include "proto/base/vec.h"
 
-#define MEMORY_BYTES_MAX (128 << 20)
-#define VALUE_BYTES_MAX  (256 << 10)
-#define ANSWER_BYTES_MAX (4 << 20)
-#define ROWS_MAX         1000
-#define COLUMNS_MAX      100
-#define PATTERN_MAX      200
+constexpr int MEMORY_BYTES_MAX = 128 << 20;
+constexpr int VALUE_BYTES_MAX = 256 << 10;
+constexpr int ANSWER_BYTES_MAX = 4 << 20;
+constexpr int ROWS_MAX = 1000;
+constexpr int COLUMNS_MAX = 100;
+constexpr int PATTERN_MAX = 200;
 
 static const char OUT_OF_MEMORY[] = "The query was stopped at 128 MB of memory.";
 static const char SETUP[] =

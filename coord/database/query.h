@@ -11,7 +11,7 @@
 #include "proto/errors.h"
 
 #define QUERY_PROGRAM "millrace-query"
-#define QUERY_MS_MAX  2000
+constexpr int QUERY_MS_MAX = 2000;
 
 /* Appends {"columns":[…],"rows":[[…]],"cut":…,"ms":…} to `out`. After an error `why` has the
  * reason. It takes up to QUERY_MS_MAX. Any thread. */

@@ -12,7 +12,7 @@
 #include "coord/database/query.h"
 #include "proto/base/vec.h"
 
-#define PIECE_BYTES 65536
+constexpr int PIECE_BYTES = 65536;
 
 extern char **environ;
 

@@ -25,25 +25,25 @@
 #include "proto/base/logging.h"
 #include "proto/wire.h"
 
-#define SNAPSHOT_HEADER  24
-#define SNAPSHOT_WHOLE   1
-#define SNAPSHOT_PIECES  2
-#define SNAPSHOT_TRAILER 8
-#define PIECE_BYTES      (64 << 20)
-#define PIECE_HEADER     8
+constexpr int SNAPSHOT_HEADER = 24;
+constexpr int SNAPSHOT_WHOLE = 1;
+constexpr int SNAPSHOT_PIECES = 2;
+constexpr int SNAPSHOT_TRAILER = 8;
+constexpr int PIECE_BYTES = 64 << 20;
+constexpr int PIECE_HEADER = 8;
 /* A shared libraft writes a snapshot with one system call, which cannot write more. */
-#define SNAPSHOT_FILE_MAX ((size_t)INT_MAX - 4096 - 64)
+constexpr size_t SNAPSHOT_FILE_MAX = (size_t)INT_MAX - 4096 - 64;
 /* LZ4 compresses at most by this factor. */
-#define LZ4_RATIO_MAX 255
+constexpr int LZ4_RATIO_MAX = 255;
 /* Positions in the header of a database file: the format versions for writing and reading (1 means
  * no WAL), the number of pages, and the number of free pages. */
-#define FORMAT_TO_WRITE 18
-#define FORMAT_TO_READ  19
-#define PAGES           28
-#define PAGES_FREE      36
+constexpr int FORMAT_TO_WRITE = 18;
+constexpr int FORMAT_TO_READ = 19;
+constexpr int PAGES = 28;
+constexpr int PAGES_FREE = 36;
 
-#define READ_TRIES    3
-#define READ_PAUSE_MS 100
+constexpr int READ_TRIES = 3;
+constexpr int READ_PAUSE_MS = 100;
 
 struct database_pin {
     sqlite3 *db;

@@ -7,7 +7,8 @@
 #include "proto/base/buffer.h"
 #include "proto/base/check.h"
 
-#define ENTRY_BYTES 160 /* what the allocator and the map need for a partition, without its key */
+constexpr int ENTRY_BYTES =
+    160; /* what the allocator and the map need for a partition, without its key */
 
 struct mark {
     enum { MARK_NEW, MARK_KNOWN, MARK_UNKNOWN } state;

@@ -4,7 +4,7 @@
 #include "coord/groups/classic/group_internal.h"
 #include "coord/groups/consumer/group_consumer_internal.h"
 
-#define PIECE_BYTES 96 /* what the allocator and a map add to a small piece */
+constexpr int PIECE_BYTES = 96; /* what the allocator and a map add to a small piece */
 
 static size_t protocols_bytes(const struct group_protocol *protocols, int32_t count)
 {

@@ -5,7 +5,7 @@
 #include "coord/image/image_tier.h"
 #include "proto/wire.h"
 
-#define VERSION 0
+constexpr int VERSION = 0;
 
 /* One of the two is set. Writing changes no field, because other threads read the topic. */
 struct coder {

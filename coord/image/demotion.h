@@ -32,7 +32,7 @@ enum demotion_kind {
 /* Only a standing: it is unknown, down or stopping, or its replica is offline. */
 #define DEMOTION_AWAY DEMOTION_KINDS
 
-#define DEMOTION_CAUSE_SIZE 400 /* with the final NUL */
+constexpr int DEMOTION_CAUSE_SIZE = 400; /* with the final NUL */
 
 /* "slow", "unreached" or "stuck"; "" for DEMOTION_NONE. */
 const char *demotion_name(enum demotion_kind kind);

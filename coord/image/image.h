@@ -15,8 +15,8 @@
 #include "proto/errors.h"
 #include "proto/log_report.h"
 
-#define COORDINATOR_SLOTS  64
-#define IMAGE_REPLICAS_MAX 32 /* most replicas of a partition */
+constexpr int COORDINATOR_SLOTS = 64;
+constexpr int IMAGE_REPLICAS_MAX = 32; /* most replicas of a partition */
 
 struct image_resources;
 struct image_tier;

@@ -28,7 +28,7 @@ bool image_scram_credential(const struct image *img, struct slice user, int mech
 /* All credentials, sorted by user and mechanism. */
 const struct image_user *image_users(const struct image *img, int *count);
 
-#define SCRAM_SECRET_SIZE 32
+constexpr int SCRAM_SECRET_SIZE = 32;
 /* Random bytes that are the same on all nodes and never change. With them, the server invents a
  * salt for a user who does not exist, so that the answer does not reveal this. A null slice: no
  * credential was ever stored. It is the stored key of a user without a name. */
@@ -44,7 +44,7 @@ struct image_token {
 };
 
 /* For this long, a client is told that its token has expired. Then the token is unknown. */
-#define EXPIRED_TOKEN_KEPT_MS 3600000
+constexpr int EXPIRED_TOKEN_KEPT_MS = 3600000;
 
 /* All tokens, sorted by id. Some may have expired. */
 const struct image_token *image_tokens(const struct image *img, int *count);

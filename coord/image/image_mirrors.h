@@ -33,17 +33,17 @@
     "_confluent-telemetry-,_confluent-link-,_confluent-tier-,_confluent_balancer_,_redpanda,"      \
     "__redpanda"
 
-#define MIRROR_NAME_MAX   100
-#define MIRROR_REASON_MAX 400
+constexpr int MIRROR_NAME_MAX = 100;
+constexpr int MIRROR_REASON_MAX = 400;
 
-#define MIRROR_EPOCHS_AHEAD    1000   /* above the source's leader epoch */
-#define MIRROR_EPOCHS_PROMOTED 100000 /* what a promotion adds */
+constexpr int MIRROR_EPOCHS_AHEAD = 1000;      /* above the source's leader epoch */
+constexpr int MIRROR_EPOCHS_PROMOTED = 100000; /* what a promotion adds */
 /* The highest leader epoch of a source. The rest is for promotions and elections here. */
-#define MIRROR_SOURCE_EPOCH_MAX (INT32_MAX - 100 * MIRROR_EPOCHS_PROMOTED)
+constexpr int32_t MIRROR_SOURCE_EPOCH_MAX = INT32_MAX - 100 * MIRROR_EPOCHS_PROMOTED;
 
 /* Each cluster with a mirror takes its producer ids from a range of its own. */
-#define PRODUCER_RANGE_BITS 40
-#define PRODUCER_RANGES     8191 /* ids stay below 2^53, which JSON can carry */
+constexpr int PRODUCER_RANGE_BITS = 40;
+constexpr int PRODUCER_RANGES = 8191; /* ids stay below 2^53, which JSON can carry */
 
 /* The numbers are part of the metadata log. */
 enum mirror_state {

@@ -7,7 +7,7 @@
 
 #include "coord/image/image.h"
 
-#define SHARE_START_UNSET (-1) /* the leader decides by share.auto.offset.reset */
+constexpr int SHARE_START_UNSET = -1; /* the leader decides by share.auto.offset.reset */
 
 struct image_share {
     struct slice group;

@@ -12,7 +12,7 @@
 
 #include "coord/image/image.h"
 
-#define MIN_ISR_UNSET 0
+constexpr int MIN_ISR_UNSET = 0;
 
 /* The min.insync.replicas of the topic or else of the cluster, or MIN_ISR_UNSET. */
 int min_isr_setting(const struct image *img, const struct image_topic *topic);

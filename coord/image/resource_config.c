@@ -9,7 +9,7 @@
 #include "coord/image/topic_name.h"
 #include "proto/handover.h"
 
-#define DELAY_MAX_MS (3650 * 86400000LL)
+constexpr int64_t DELAY_MAX_MS = 3650 * 86400000LL;
 
 /* Where a broker setting gives the default, others give narrower limits. The broker checks them
  * when a value is set, and applies them when a value is used. */

@@ -5,8 +5,8 @@
 #include "proto/base/map.h"
 #include "proto/base/vec.h"
 
-#define LEAP_MIN 500000
-#define LEAP_MAX 940000 /* a restore leaps further */
+constexpr int LEAP_MIN = 500000;
+constexpr int LEAP_MAX = 940000; /* a restore leaps further */
 
 struct slice schemas_state_name(enum schemas_state state)
 {

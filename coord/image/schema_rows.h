@@ -25,7 +25,7 @@ enum subject_validate { VALIDATE_NO = 1, VALIDATE_YES };
 /* The last two are hashes of the type, the references, and the text in that form. */
 enum schema_key_kind { SCHEMA_KEY_GUID, SCHEMA_KEY_PRINTED, SCHEMA_KEY_NORMALIZED, SCHEMA_KEYS };
 
-#define SCHEMA_TYPES_STORED 3 /* another type needs a level */
+constexpr int SCHEMA_TYPES_STORED = 3; /* another type needs a level */
 
 /* It never changes, and goes with its last version. */
 struct image_schema {

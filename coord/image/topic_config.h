@@ -88,7 +88,7 @@ struct config_node {
     void *arg;
 };
 
-#define TOPIC_CONFIG_LAYERS_MAX 16
+constexpr int TOPIC_CONFIG_LAYERS_MAX = 16;
 
 struct topic_config_layer {
     const char *name; /* of the setting on this layer, not NUL-terminated */

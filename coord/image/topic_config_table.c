@@ -1,9 +1,9 @@
 /* The table of topic settings. */
 #include "coord/image/topic_config.h"
 
-#define I32_MAX 2147483647
-#define I64_MAX INT64_MAX
-#define I64_MIN INT64_MIN
+constexpr int I32_MAX = 2147483647;
+constexpr int64_t I64_MAX = INT64_MAX;
+constexpr int64_t I64_MIN = INT64_MIN;
 
 #define PACKAGE        "io.confluent.kafka.serializers.subject."
 #define STRATEGIES(in) in "TopicNameStrategy " in "RecordNameStrategy " in "TopicRecordNameStrategy"

@@ -4,16 +4,17 @@
 #include "coord/image/image.h"
 #include "proto/base/check.h"
 
-#define TOPIC_NAME_SIZE_MAX 249
+constexpr int TOPIC_NAME_SIZE_MAX = 249;
 
 /* The topic in which the brokers store the state of share groups, and the first half of its id. */
 #define QUEUES_TOPIC    SLICE("__millrace_queues")
 #define QUEUES_TOPIC_ID "queues::"
 
 /* Likewise, the topic in which they show the offsets of groups. */
-#define OFFSETS_TOPIC            SLICE("__consumer_offsets")
-#define OFFSETS_TOPIC_ID         "offsets:"
-#define OFFSETS_TOPIC_PARTITIONS 50 /* as in Kafka, since scripts compute a group's partition */
+#define OFFSETS_TOPIC    SLICE("__consumer_offsets")
+#define OFFSETS_TOPIC_ID "offsets:"
+constexpr int OFFSETS_TOPIC_PARTITIONS =
+    50; /* as in Kafka, since scripts compute a group's partition */
 
 /* Returns true for these topics and for Kafka's internal ones: what clients are shown as internal.
  * To decide what a topic allows, use topic_rules.h. */

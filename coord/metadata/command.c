@@ -652,7 +652,7 @@ struct later {
     uint32_t tag;
     int64_t *value;
 };
-#define LATER_MAX 4
+constexpr int LATER_MAX = 4;
 
 static int later_settings(struct subject_settings *s, uint32_t first, struct later out[LATER_MAX])
 {

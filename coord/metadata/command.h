@@ -25,7 +25,7 @@
 
 /* Largest command. While a command is on its way to a follower, the follower hears nothing else
  * from the leader. A larger one may be encoded without some names, and must be refused. */
-#define QUORUM_COMMAND_BYTES_MAX (8 << 20)
+constexpr int QUORUM_COMMAND_BYTES_MAX = 8 << 20;
 
 /* X(KIND, number, level, name, struct). A number never changes. The level (level.h) is the one at
  * which the command was added. While the cluster is below it, quorum_submit() refuses the
@@ -295,7 +295,7 @@ struct report_logs {
     int32_t logs_count;
 };
 
-#define TIER_RAISE_START (-1) /* as version: only start_offset counts, on any version */
+constexpr int TIER_RAISE_START = -1; /* as version: only start_offset counts, on any version */
 
 /* A leader replaces the head of a tiered partition (image_tier.h). Its start and end never go back,
  * but the end -1 empties it, like switching the tier off and on.
@@ -326,7 +326,7 @@ struct elect_leaders {
     int32_t partitions_count; /* -1: all */
 };
 
-#define PRODUCER_ID_BLOCK 1000
+constexpr int PRODUCER_ID_BLOCK = 1000;
 
 /* Value: the first id of a block of PRODUCER_ID_BLOCK producer ids (command_value_int64). */
 struct allocate_producer_ids {

@@ -5,7 +5,7 @@
 
 #include "proto/wire.h"
 
-#define TAG_AHEAD 0
+constexpr int TAG_AHEAD = 0;
 
 void command_batch_encode(struct buffer *out, const struct command_batch *batch)
 {

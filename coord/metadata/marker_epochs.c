@@ -3,7 +3,7 @@
 
 #include "proto/base/check.h"
 
-#define LOST_MAX 4095
+constexpr int LOST_MAX = 4095;
 
 int32_t marker_epoch(const struct marker_epochs *m, int slot, int32_t slot_epoch)
 {

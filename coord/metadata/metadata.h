@@ -77,7 +77,7 @@ struct change {
 
 /* A CHANGE_STREAM value has this many opaque bytes, then the encoded results of that batch, then
  * those of the batches ahead of it, from the newest on. Null: deleted. */
-#define STREAM_PREFIX 8
+constexpr int STREAM_PREFIX = 8;
 
 struct changes {
     VEC(struct change) list;

@@ -2,10 +2,10 @@
  * because clients and logs get it. */
 #include "coord/metadata/metadata_internal.h"
 
-#define USERS_MAX          100000
-#define ACLS_MAX           100000
-#define TOKENS_MAX         100000
-#define TOKENS_OF_USER_MAX 10000 /* a user needs no ACL to ask for tokens */
+constexpr int USERS_MAX = 100000;
+constexpr int ACLS_MAX = 100000;
+constexpr int TOKENS_MAX = 100000;
+constexpr int TOKENS_OF_USER_MAX = 10000; /* a user needs no ACL to ask for tokens */
 
 static bool has_credential(const struct image *img, const struct image_user *user)
 {

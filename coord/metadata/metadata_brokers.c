@@ -9,7 +9,7 @@
 #include "coord/metadata/metadata_internal.h"
 #include "proto/base/mutant.h"
 
-#define ENDPOINTS_MAX 16
+constexpr int ENDPOINTS_MAX = 16;
 
 static void level_begin(struct apply *a, int64_t level)
 {

@@ -9,12 +9,12 @@
 #include "coord/image/topic_config_set.h"
 #include "coord/metadata/metadata_internal.h"
 
-#define CONFIG_NAME_MAX  249
-#define CONFIG_VALUE_MAX 32767
+constexpr int CONFIG_NAME_MAX = 249;
+constexpr int CONFIG_VALUE_MAX = 32767;
 
-#define RESOURCES_MAX         100000
-#define RESOURCE_NAME_MAX     2000
-#define RESOURCE_SETTINGS_MAX 1000
+constexpr int RESOURCES_MAX = 100000;
+constexpr int RESOURCE_NAME_MAX = 2000;
+constexpr int RESOURCE_SETTINGS_MAX = 1000;
 
 /* Decides by which rules a setting is checked. */
 enum scope { SCOPE_TOPIC, SCOPE_SERVER, SCOPE_OTHER };

@@ -6,8 +6,8 @@
 #include "coord/metadata/metadata_internal.h"
 #include "proto/wire.h"
 
-#define PLACE_OF_LISTS  6
-#define PREFETCH_PLACES 64
+constexpr int PLACE_OF_LISTS = 6;
+constexpr int PREFETCH_PLACES = 64;
 
 static void digest_configs(struct wire_writer *w, const struct image_config *configs, int count)
 {

@@ -8,7 +8,7 @@
 #include "proto/base/buffer.h"
 #include "proto/base/map.h"
 
-#define REASON_SIZE 200
+constexpr int REASON_SIZE = 200;
 
 /* The last batch of one process. Several processes of a node are remembered, because a batch of a
  * process that has ended may still arrive late. It may even be the first one of that process. */
@@ -20,7 +20,7 @@ struct stream {
     struct slice results; /* encoded, of the last batches from the newest on; owned */
 };
 
-#define STREAMS_PER_NODE 4
+constexpr int STREAMS_PER_NODE = 4;
 
 struct metadata {
     struct image *img;              /* the current state; readers may hold references to it */

@@ -6,7 +6,7 @@
 #include "proto/base/mutant.h"
 #include "proto/wire.h"
 
-#define MIRRORS_MAX 100
+constexpr int MIRRORS_MAX = 100;
 
 #define FOLLOWS                                                                                    \
     (MIRROR_BIT(MIRROR_FOLLOWING) | MIRROR_BIT(MIRROR_PAUSED) | MIRROR_BIT(MIRROR_STOPPED) |       \

@@ -5,7 +5,8 @@
 #include "coord/image/topic_name.h"
 #include "coord/metadata/metadata_internal.h"
 
-#define SHARES_BYTES_MAX (64 << 20) /* of all rows with their groups' names; about a million */
+constexpr int SHARES_BYTES_MAX = 64
+                                 << 20; /* of all rows with their groups' names; about a million */
 
 struct rows {
     VEC(struct image_share) list;

@@ -5,7 +5,7 @@
 #include "coord/metadata/metadata_internal.h"
 #include "proto/base/mutant.h"
 
-#define INDEX_BYTES_MAX (64 << 10)
+constexpr int INDEX_BYTES_MAX = 64 << 10;
 
 static struct image_tier head_of(const struct image_partition *p)
 {

@@ -8,7 +8,7 @@
 #include "coord/metadata/metadata_internal.h"
 #include "coord/metadata/placement.h"
 
-#define PARTITIONS_MAX 10000 /* in one request, as in Kafka */
+constexpr int PARTITIONS_MAX = 10000; /* in one request, as in Kafka */
 
 /* The cluster-wide default for new topics, else Kafka's built-in 1. */
 static int64_t cluster_default(const struct image *img, const char *name)

@@ -4,7 +4,7 @@
 #include "proto/base/vec.h"
 
 /* After a longer time without a look, the node was paused, did not lead, or changed the voters. */
-#define GAP_MS 2000
+constexpr int GAP_MS = 2000;
 
 int32_t nearness_majority_us(const int32_t *trips_us, int count)
 {

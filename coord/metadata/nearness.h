@@ -16,11 +16,11 @@
 
 /* Much sooner means in half the time, and by at least this much. The zones of one region are nearer
  * than that, and a handover delays commands, too. */
-#define NEARNESS_GAIN_US 10000
+constexpr int NEARNESS_GAIN_US = 10000;
 /* It covers several measurements, so that a short congestion moves nothing. */
-#define NEARNESS_WATCH_MS 30000
+constexpr int NEARNESS_WATCH_MS = 30000;
 /* A node tries at most once in this time, in case the handover fails or the links keep changing. */
-#define NEARNESS_REST_MS 300000
+constexpr int NEARNESS_REST_MS = 300000;
 
 /* What a node remembers between two looks. It begins zeroed. */
 struct nearness {

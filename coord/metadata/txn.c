@@ -36,8 +36,9 @@
 #include "proto/base/mutant.h"
 #include "proto/wire.h"
 
-#define EPOCH_LAST (INT16_MAX - 1) /* the last epoch of a producer; the next is for markers */
-#define TXN_FORMAT 0
+constexpr int EPOCH_LAST =
+    INT16_MAX - 1; /* the last epoch of a producer; the next is for markers */
+constexpr int TXN_FORMAT = 0;
 
 static struct slice copy_of(struct slice s)
 {

@@ -5,9 +5,9 @@
 #include "proto/base/vec.h"
 
 /* A member counts as alive when it was heard within this time. */
-#define ALIVE_MS 1500
+constexpr int ALIVE_MS = 1500;
 /* A drained member that is silent for so long has stopped. */
-#define GONE_MS 5000
+constexpr int GONE_MS = 5000;
 
 bool voters_is_alive(const struct voters_member *m)
 {

@@ -16,7 +16,7 @@
 #include "coord/image/image.h"
 #include "proto/base/troubles.h"
 
-#define VOTERS_COUNT_MAX 9
+constexpr int VOTERS_COUNT_MAX = 9;
 /* The cluster-wide setting for the number of voters. */
 #define VOTERS_COUNT SLICE("controller.quorum.voters.count")
 /* Set beside it once an operator has chosen the number. Clients do not see it. */

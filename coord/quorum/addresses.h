@@ -11,7 +11,7 @@
 
 #include "proto/base/check.h"
 
-#define ADDRESSES_MAX 8 /* of one name; further addresses are not tried */
+constexpr int ADDRESSES_MAX = 8; /* of one name; further addresses are not tried */
 
 struct addresses {
     struct sockaddr_storage items[ADDRESSES_MAX];

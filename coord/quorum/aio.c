@@ -24,7 +24,7 @@
 
 /* A context of the kernel is the address of a page. A substitute is the address of its one event,
  * plus this bit. libraft has one write at a time in a context. */
-#define SUBSTITUTE 1u
+constexpr unsigned SUBSTITUTE = 1u;
 
 static struct io_event *substitute_of(aio_context_t context)
 {

@@ -17,11 +17,11 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define GATHER_MS        2
-#define GATHER_BYTES_MAX (256 * 1024)
+constexpr int GATHER_MS = 2;
+constexpr int GATHER_BYTES_MAX = 256 * 1024;
 /* Far fewer than the 32 that libraft sends at once, so that a follower can catch up. */
-#define GATHER_ENTRIES_MAX    8
-#define GATHER_UNTIL_PROGRESS (-1)
+constexpr int GATHER_ENTRIES_MAX = 8;
+constexpr int GATHER_UNTIL_PROGRESS = -1;
 
 struct gather {
     int entries;       /* on their way */

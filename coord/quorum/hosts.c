@@ -10,10 +10,10 @@
 #include "proto/base/clock.h"
 #include "proto/base/thread.h"
 
-#define NAMES_MAX 1024
-#define PORTS_MAX 64   /* of one name, that have a preferred address */
-#define SLOW_MS   1000 /* a look-up that takes longer is a trouble */
-#define SLOW      "the name server takes more than a second"
+constexpr int NAMES_MAX = 1024;
+constexpr int PORTS_MAX = 64; /* of one name, that have a preferred address */
+constexpr int SLOW_MS = 1000; /* a look-up that takes longer is a trouble */
+#define SLOW "the name server takes more than a second"
 
 struct name {
     struct hosts *hosts; /* constant */

@@ -19,8 +19,8 @@
 #include "coord/quorum/quorum_internal.h"
 #include "proto/base/clock.h"
 
-#define PREFETCH_PLACES 64
-#define LASTED_MS       2000 /* a connection that lasted this long had the right address */
+constexpr int PREFETCH_PLACES = 64;
+constexpr int LASTED_MS = 2000; /* a connection that lasted this long had the right address */
 
 static struct member_place *place_of(const struct quorum *q, raft_id id)
 {

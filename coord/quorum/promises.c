@@ -4,7 +4,7 @@
 #include <stddef.h>
 
 /* No note is older by so many elections. A flipped bit can make a term that soon overflows. */
-#define TERMS_AHEAD_MAX (1 << 20)
+constexpr int TERMS_AHEAD_MAX = 1 << 20;
 
 const char *promises_broken(const struct promises *noted, const struct promises *log)
 {

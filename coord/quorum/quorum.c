@@ -49,8 +49,8 @@
 #include "proto/base/rng.h"
 #include "proto/text/address.h"
 
-#define VOTER_REPLACE_MS 300000
-#define TRANSFER_MS_MAX  1000 /* how long a stopping node waits for another Raft leader */
+constexpr int VOTER_REPLACE_MS = 300000;
+constexpr int TRANSFER_MS_MAX = 1000; /* how long a stopping node waits for another Raft leader */
 
 /* --- The turn --- */
 

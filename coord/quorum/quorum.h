@@ -16,7 +16,7 @@
 #include "coord/image/image.h"
 #include "coord/metadata/command.h"
 
-#define QUORUM_VOTERS_MAX 16
+constexpr int QUORUM_VOTERS_MAX = 16;
 
 struct quorum;
 
@@ -44,7 +44,7 @@ static inline bool quorum_status_votes(const struct quorum_status *status, int32
     return false;
 }
 
-#define QUORUM_ADDRESS_SIZE 280
+constexpr int QUORUM_ADDRESS_SIZE = 280;
 
 /* A node that has the metadata log. */
 struct quorum_member {
@@ -52,7 +52,7 @@ struct quorum_member {
     bool voter;                        /* false: a standby */
     char address[QUORUM_ADDRESS_SIZE]; /* host:port of its CONTROLLER listener */
 };
-#define QUORUM_MEMBERS_MAX 256
+constexpr int QUORUM_MEMBERS_MAX = 256;
 
 struct quorum_callbacks {
     void *arg;

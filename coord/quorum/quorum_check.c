@@ -33,13 +33,13 @@
 #include "proto/base/mutant.h"
 #include "proto/base/text_checksum.h"
 
-#define NOTE          "log.end"
-#define NOTE_EVERY_MS 1000
-#define CUTS          "log.cuts"
-#define CUTS_BYTES    4096
-#define PROMISES      "log.promises"
-#define NUMBERS       4 /* in a note */
-#define NOTE_BYTES    128
+#define NOTE "log.end"
+constexpr int NOTE_EVERY_MS = 1000;
+#define CUTS "log.cuts"
+constexpr int CUTS_BYTES = 4096;
+#define PROMISES "log.promises"
+constexpr int NUMBERS = 4; /* in a note */
+constexpr int NOTE_BYTES = 128;
 
 struct log_end {
     raft_id raft_id;

@@ -16,9 +16,9 @@
 #include "proto/base/logging.h"
 #include "proto/base/troubles.h"
 
-#define LOOK_US       100000
-#define FULL_BYTES    (1 << 20)
-#define SEGMENT_BYTES (8 << 20) /* libraft allocates so much for each file */
+constexpr int LOOK_US = 100000;
+constexpr int FULL_BYTES = 1 << 20;
+constexpr int SEGMENT_BYTES = 8 << 20; /* libraft allocates so much for each file */
 
 static int refusal(const char *path, int mode)
 {

@@ -12,10 +12,10 @@
 #include "proto/base/logging.h"
 #include "proto/base/mutant.h"
 
-#define LATER_ENTRIES  64
-#define LATER_BYTES    (1 << 20)
-#define TRAILING_BYTES (16 << 20)
-#define THRESHOLDS_MAX 16
+constexpr int LATER_ENTRIES = 64;
+constexpr int LATER_BYTES = 1 << 20;
+constexpr int TRAILING_BYTES = 16 << 20;
+constexpr int THRESHOLDS_MAX = 16;
 
 static void publish(struct quorum *q)
 {

@@ -21,12 +21,13 @@
 
 #define QUORUM_ENTRY_BYTES                                                                         \
     (256 * 1024) /* a batch or entry ends after the command that exceeds this */
-#define QUORUM_COMMANDS_MAX 4000
-#define QUORUM_QUEUE_MAX    100000 /* most submissions that wait on this node */
-#define QUORUM_RETRY_MS     20
-#define SNAPSHOT_THRESHOLD  4096
-#define SNAPSHOT_TRAILING   2048
-#define SNAPSHOT_LOG_BYTES  (64LL << 20) /* a snapshot is also due after this many bytes of log */
+constexpr int QUORUM_COMMANDS_MAX = 4000;
+constexpr int QUORUM_QUEUE_MAX = 100000; /* most submissions that wait on this node */
+constexpr int QUORUM_RETRY_MS = 20;
+constexpr int SNAPSHOT_THRESHOLD = 4096;
+constexpr int SNAPSHOT_TRAILING = 2048;
+constexpr int64_t SNAPSHOT_LOG_BYTES =
+    64LL << 20; /* a snapshot is also due after this many bytes of log */
 
 /* quorum.properties: says which node and cluster this folder belongs to. It lies outside the raft
  * folder, so that it survives the loss of that folder. */
@@ -135,7 +136,7 @@ enum join_phase {
     JOIN_ASKING     /* Raft runs. The leader is asked to add this node */
 };
 
-#define MISSING_SIZE 1024
+constexpr int MISSING_SIZE = 1024;
 
 struct join {
     enum join_phase phase;

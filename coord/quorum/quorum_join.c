@@ -35,12 +35,12 @@
 #include "proto/base/rng.h"
 #include "proto/base/troubles.h"
 
-#define PROBE_MS      50   /* between two rounds of questions */
-#define WATCH_MS      500  /* between two checks whether there is a leader */
-#define LEADERLESS_MS 2000 /* ask the other nodes after this time without a leader */
-#define EXPLAIN_MS    2000 /* voters that start together need no explanation */
-#define COMPLAIN_MS   10000
-#define VOTERS_KEY    "controller.quorum.voters"
+constexpr int PROBE_MS = 50;        /* between two rounds of questions */
+constexpr int WATCH_MS = 500;       /* between two checks whether there is a leader */
+constexpr int LEADERLESS_MS = 2000; /* ask the other nodes after this time without a leader */
+constexpr int EXPLAIN_MS = 2000;    /* voters that start together need no explanation */
+constexpr int COMPLAIN_MS = 10000;
+#define VOTERS_KEY "controller.quorum.voters"
 
 static void timer_set(struct quorum *q, uint64_t ms);
 

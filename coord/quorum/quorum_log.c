@@ -16,10 +16,10 @@
 #include "proto/base/mutant.h"
 #include "proto/base/troubles.h"
 
-#define RETRY_MS 1000 /* until libraft repeats what the disk has refused */
-#define LATE_MS  2500
-#define ATTEMPTS 10
-#define LOOK_AT  64 /* how many descriptor numbers to check */
+constexpr int RETRY_MS = 1000; /* until libraft repeats what the disk has refused */
+constexpr int LATE_MS = 2500;
+constexpr int ATTEMPTS = 10;
+constexpr int LOOK_AT = 64; /* how many descriptor numbers to check */
 
 struct append_wrap {
     struct raft_io_append req;

@@ -21,7 +21,7 @@
 #include "coord/quorum/promises.h"
 #include "proto/base/vec.h"
 
-#define LOG_SPARE 8 /* a snapshot needs three, a log file needs two */
+constexpr int LOG_SPARE = 8; /* a snapshot needs three, a log file needs two */
 
 struct quorum;
 

@@ -15,8 +15,8 @@
 #include "proto/base/mutant.h"
 #include "proto/base/text_checksum.h"
 
-#define MARKER       "quorum.properties"
-#define MARKER_BYTES 2048
+#define MARKER "quorum.properties"
+constexpr int MARKER_BYTES = 2048;
 
 static int read_failed(const char *path, int err)
 {

@@ -16,8 +16,8 @@
 #include "proto/base/troubles.h"
 #include "proto/text/address.h"
 
-#define WANTED_TIMEOUT_MS 5000
-#define CATCH_UP_MS       50000 /* for a member that is to vote; it may need a large snapshot */
+constexpr int WANTED_TIMEOUT_MS = 5000;
+constexpr int CATCH_UP_MS = 50000; /* for a member that is to vote; it may need a large snapshot */
 
 struct change_request {
     struct raft_change req;

@@ -13,18 +13,19 @@
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 
-#define HURRIED_TIMEOUT_MS 40u
-#define TICK_MS_MIN        10
-#define TICK_MS_MAX        500 /* quorum_turn() has other work to do */
-#define HURRY_MS_MAX       1000
-#define ELECTIONS_PER_STEP 4 /* fewer fail by chance, when votes are split */
-#define PEERS_MAX          64
-#define LACKING_MS         2000 /* a late refusal is not followed by others for so long */
-#define COMMANDS_ROOM_KIB  4096 /* of prepared files of the log, on a majority of the voters */
+constexpr unsigned HURRIED_TIMEOUT_MS = 40u;
+constexpr int TICK_MS_MIN = 10;
+constexpr int TICK_MS_MAX = 500; /* quorum_turn() has other work to do */
+constexpr int HURRY_MS_MAX = 1000;
+constexpr int ELECTIONS_PER_STEP = 4; /* fewer fail by chance, when votes are split */
+constexpr int PEERS_MAX = 64;
+constexpr int LACKING_MS = 2000; /* a late refusal is not followed by others for so long */
+constexpr int COMMANDS_ROOM_KIB =
+    4096; /* of prepared files of the log, on a majority of the voters */
 
 /* Time for sending a snapshot to a follower and loading it into the follower's database. */
-#define INSTALL_MS_MIN       10000
-#define INSTALL_BYTES_PER_MS 5000
+constexpr int INSTALL_MS_MIN = 10000;
+constexpr int INSTALL_BYTES_PER_MS = 5000;
 
 static struct peer *peer_find(const struct quorum *q, raft_id id)
 {

@@ -25,11 +25,11 @@
 #include "proto/base/logging.h"
 #include "proto/base/rng.h"
 
-#define TRAILING      1 /* entries kept behind the snapshot */
-#define LOOK_US       10000
-#define LOOKS_PER_S   (1000000 / LOOK_US)
-#define RESTORE_S_MAX 300
-#define FULL_S_MAX    10 /* a restore of small metadata takes less than a second */
+constexpr int TRAILING = 1; /* entries kept behind the snapshot */
+constexpr int LOOK_US = 10000;
+constexpr int LOOKS_PER_S = 1000000 / LOOK_US;
+constexpr int RESTORE_S_MAX = 300;
+constexpr int FULL_S_MAX = 10; /* a restore of small metadata takes less than a second */
 
 /* --- QUORUM thread --- */
 

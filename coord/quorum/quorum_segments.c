@@ -22,10 +22,10 @@
 #include "proto/base/mutant.h"
 #include "proto/base/order.h"
 
-#define CHECKSUMS   8
-#define COUNT       8
-#define DESCRIPTION 16
-#define LIST_TRIES  8
+constexpr int CHECKSUMS = 8;
+constexpr int COUNT = 8;
+constexpr int DESCRIPTION = 16;
+constexpr int LIST_TRIES = 8;
 
 struct closed_file {
     uint64_t first, last;

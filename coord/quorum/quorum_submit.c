@@ -23,8 +23,8 @@
 #include "proto/base/logging.h"
 #include "proto/base/mutant.h"
 
-#define BATCH_PARTITIONS 1000 /* a batch ends after the command that reaches this */
-#define BATCHES_OUT_MAX  8
+constexpr int BATCH_PARTITIONS = 1000; /* a batch ends after the command that reaches this */
+constexpr int BATCHES_OUT_MAX = 8;
 
 struct forward_answer {
     struct inbox_message message;

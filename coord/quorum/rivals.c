@@ -11,7 +11,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/troubles.h"
 
-#define ASK_MS (TROUBLE_LASTS_MS + 500)
+constexpr int ASK_MS = TROUBLE_LASTS_MS + 500;
 
 static const struct raft_server *member_find(const struct quorum *q, int32_t node_id)
 {

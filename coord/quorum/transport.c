@@ -12,7 +12,7 @@
 #include "proto/base/logging.h"
 #include "proto/text/address.h"
 
-#define SWEEP_MS 100
+constexpr int SWEEP_MS = 100;
 
 void transport_accept_set(struct transport *t, bool on)
 {

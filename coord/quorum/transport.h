@@ -24,7 +24,7 @@
 
 #include "proto/base/slice.h"
 
-#define TRANSPORT_TEXT_SIZE 280
+constexpr int TRANSPORT_TEXT_SIZE = 280;
 
 /* The node id in a Raft id (quorum_internal.h). */
 static inline int32_t raft_id_node(raft_id id)

@@ -15,8 +15,8 @@
 #include "proto/text/address.h"
 #include "proto/wire.h"
 
-#define TLS_HANDSHAKE 0x16 /* the first byte of a TLS connection */
-#define PROBE_S       5    /* of silence, until the system asks whether the peer is still there */
+constexpr int TLS_HANDSHAKE = 0x16; /* the first byte of a TLS connection */
+constexpr int PROBE_S = 5; /* of silence, until the system asks whether the peer is still there */
 
 enum incoming_fate { INCOMING_DROP, INCOMING_ADOPT, INCOMING_RAFT, INCOMING_ENCRYPT };
 

@@ -24,7 +24,7 @@
  * attempts end earlier and begin again. A node that needs longer than an election timeout to answer
  * could not take part anyway.
  */
-#define CONNECTS_PER_TIMEOUT 4
+constexpr int CONNECTS_PER_TIMEOUT = 4;
 
 struct outgoing {
     struct list link;

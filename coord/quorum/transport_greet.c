@@ -18,8 +18,8 @@
 #include "proto/base/logging.h"
 #include "proto/text/address.h"
 
-#define TICK_MS  1000 /* a greeting that failed is repeated at the next tick */
-#define GREET_MS 5000
+constexpr int TICK_MS = 1000; /* a greeting that failed is repeated at the next tick */
+constexpr int GREET_MS = 5000;
 
 struct greeted {
     struct transport *t;

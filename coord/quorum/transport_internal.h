@@ -9,13 +9,13 @@
 #include "proto/base/thread.h"
 #include "proto/base/vec.h"
 
-#define TRANSPORT_MAGIC    "MRQ1"
-#define TRANSPORT_HEADER   6 /* magic and size */
-#define TRANSPORT_BODY_MAX 1024
-#define TRANSPORT_PROOF    4  /* bytes of the node id that a certificate names */
-#define INCOMING_MAX       64 /* most connections without a complete hello */
-#define ACCEPTED_MAX       1024
-#define TRANSPORT_IP_SIZE  64 /* an IP address as text */
+#define TRANSPORT_MAGIC "MRQ1"
+constexpr int TRANSPORT_HEADER = 6; /* magic and size */
+constexpr int TRANSPORT_BODY_MAX = 1024;
+constexpr int TRANSPORT_PROOF = 4; /* bytes of the node id that a certificate names */
+constexpr int INCOMING_MAX = 64;   /* most connections without a complete hello */
+constexpr int ACCEPTED_MAX = 1024;
+constexpr int TRANSPORT_IP_SIZE = 64; /* an IP address as text */
 
 /* The last connection of a peer that libraft reads from. */
 struct transport_accepted {

@@ -6,9 +6,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define ARENA_BLOCK_MIN 1024u
-#define ARENA_BLOCK_MAX 65536u
-#define ARENA_ALIGN     16u
+constexpr unsigned ARENA_BLOCK_MIN = 1024u;
+constexpr unsigned ARENA_BLOCK_MAX = 65536u;
+constexpr unsigned ARENA_ALIGN = 16u;
 
 struct arena_block {
     struct arena_block *next;

@@ -8,7 +8,7 @@
 #include "proto/base/map.h"
 #include "proto/base/thread.h"
 
-#define LOG_EVERY_MS 10000
+constexpr int LOG_EVERY_MS = 10000;
 
 struct account {
     struct budget *budget;

@@ -4,7 +4,7 @@
 
 #include <stdint.h>
 
-#define CLOCK_FAR_MS (60 * 1000) /* clocks that differ by more do not agree */
+constexpr int CLOCK_FAR_MS = 60 * 1000; /* clocks that differ by more do not agree */
 
 struct clock_vote {
     /* How many clocks agree on `wall_ms`. 0: there is no majority, and `wall_ms` is the time that

@@ -4,7 +4,7 @@
 #include <pthread.h>
 #include <string.h>
 
-#define POLY 0x82f63b78u
+constexpr unsigned POLY = 0x82f63b78u;
 
 static uint32_t table[8][256];
 static pthread_once_t table_once = PTHREAD_ONCE_INIT;
@@ -84,7 +84,7 @@ static uint32_t crc_byte(uint32_t crc, uint8_t byte)
 #endif
 
 #ifdef HARDWARE
-#define STREAM 2048u
+constexpr unsigned STREAM = 2048u;
 
 static uint32_t shift_table[4][256]; /* advances a checksum over STREAM zero bytes */
 static pthread_once_t shift_once = PTHREAD_ONCE_INIT;

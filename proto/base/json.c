@@ -8,7 +8,7 @@
 #include "proto/base/base64.h"
 #include "proto/base/utf8.h"
 
-#define DEPTH_MAX 32
+constexpr int DEPTH_MAX = 32;
 
 static void separate(struct buffer *b)
 {

@@ -7,8 +7,8 @@
 
 #include "proto/base/utf8.h"
 
-#define TEXT_MAX       2048 /* of the facts, before they get escapes */
-#define CHARACTER_ROOM 6
+constexpr int TEXT_MAX = 2048; /* of the facts, before they get escapes */
+constexpr int CHARACTER_ROOM = 6;
 
 struct line {
     enum log_format format;

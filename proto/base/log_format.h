@@ -8,7 +8,7 @@
 
 #include "proto/base/check.h"
 
-#define LOG_LINE_MAX 4096 /* a pipe takes this much in one piece */
+constexpr int LOG_LINE_MAX = 4096; /* a pipe takes this much in one piece */
 
 enum log_format { LOG_FORMAT_TEXT, LOG_FORMAT_LOGFMT, LOG_FORMAT_JSON };
 

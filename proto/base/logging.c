@@ -15,7 +15,7 @@
 #include "proto/base/log_format.h"
 #include "proto/base/log_levels.h"
 
-#define REPEAT_MS 10000
+constexpr int REPEAT_MS = 10000;
 
 static _Atomic int format_now = LOG_FORMAT_TEXT;
 static _Atomic(const struct log_listener *) listener_now;

@@ -10,8 +10,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define CACHE_LINE      64
-#define PREFETCH_PLACES 8
+constexpr int CACHE_LINE = 64;
+constexpr int PREFETCH_PLACES = 8;
 
 /* Where the parts of one thing are. One thread at a time notes them, and any thread prefetches. */
 struct prefetch_places {

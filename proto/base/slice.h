@@ -22,7 +22,7 @@ struct uuid {
 #define SLICE_FMT      "%.*s"
 #define SLICE_ARG(s)   (int)(s).size, (const char *)((s).data ? (s).data : (const uint8_t *)"")
 #define UUID_ZERO      ((struct uuid){{0}})
-#define UUID_TEXT_SIZE 23
+constexpr int UUID_TEXT_SIZE = 23;
 
 static inline struct slice slice_of(const void *data, size_t size)
 {

@@ -6,7 +6,7 @@
 
 #include "proto/base/thread.h"
 
-#define STRIPES 32
+constexpr int STRIPES = 32;
 
 struct stripes {
     struct {

@@ -7,7 +7,7 @@
 #ifndef TCP_RTO_MIN_US
 #define TCP_RTO_MIN_US 45
 #endif
-#define URGENT_PAUSE_US 50000 /* a peer may delay its acknowledgement for 40 ms */
+constexpr int URGENT_PAUSE_US = 50000; /* a peer may delay its acknowledgement for 40 ms */
 
 void tcp_options_set(int fd)
 {

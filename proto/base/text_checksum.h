@@ -5,7 +5,7 @@
  */
 #pragma once
 
-#define TEXT_CHECKSUM_SIZE 19 /* the line and a NUL */
+constexpr int TEXT_CHECKSUM_SIZE = 19; /* the line and a NUL */
 
 enum text_checksum { TEXT_UNCHECKED, TEXT_INTACT, TEXT_DAMAGED };
 

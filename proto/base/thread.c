@@ -13,7 +13,7 @@
 
 /* The default depends on the C library and on `ulimit -s`, and can be as low as 128 KiB. Only the
  * pages that a thread uses take memory. */
-#define STACK_BYTES (8u << 20)
+constexpr unsigned STACK_BYTES = 8u << 20;
 
 struct thread_role NET = {"net"}, QUORUM = {"quorum"}, FLUSH = {"flush"},
                    BACKGROUND = {"background"};

@@ -15,9 +15,11 @@
 #include "proto/base/slice.h"
 #include "proto/base/vec.h"
 
-#define TROUBLES_MAX      64    /* subjects in a table */
-#define TROUBLE_LASTS_MS  2000  /* failures for so long, without a success, are a lasting trouble */
-#define TROUBLE_FORGET_MS 15000 /* a failure that was not repeated for so long proves nothing */
+constexpr int TROUBLES_MAX = 64; /* subjects in a table */
+constexpr int TROUBLE_LASTS_MS =
+    2000; /* failures for so long, without a success, are a lasting trouble */
+constexpr int TROUBLE_FORGET_MS =
+    15000; /* a failure that was not repeated for so long proves nothing */
 
 /* These numbers travel between nodes. */
 enum trouble_kind {

@@ -1,7 +1,8 @@
 /* The wake-ups that a thread holds back. */
 #include "proto/base/wakeup.h"
 
-#define HELD_MAX 32 /* with more wake-ups than this, other threads should not wait longer */
+constexpr int HELD_MAX =
+    32; /* with more wake-ups than this, other threads should not wait longer */
 
 static thread_local struct {
     bool on;

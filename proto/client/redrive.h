@@ -7,8 +7,8 @@
 
 /* Both commit how far they have read the letters. That consumer group has the name of the share
  * group, and this. The offsets must not expire before the letters do. */
-#define REDRIVE_SUFFIX       ".redrive"
-#define REDRIVE_RETENTION_MS (100 * 365 * 86400000LL)
+#define REDRIVE_SUFFIX ".redrive"
+constexpr int64_t REDRIVE_RETENTION_MS = 100 * 365 * 86400000LL;
 
 /* A setting of a restored topic: a list of ID@MS. It has the records that the topic with this id
  * had at that time, at the same offsets. */

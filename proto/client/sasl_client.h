@@ -8,7 +8,7 @@
 #include "proto/client/scram.h"
 #include "proto/messages.h"
 
-#define SASL_CLIENT_RANDOM 18 /* bytes */
+constexpr int SASL_CLIENT_RANDOM = 18; /* bytes */
 
 struct sasl_client {
     int16_t api_key;

@@ -9,7 +9,7 @@
 
 #include "proto/base/base64.h"
 
-#define ITERATIONS_MAX 1000000
+constexpr int ITERATIONS_MAX = 1000000;
 
 void scram_deinit(struct scram *s)
 {

@@ -3,7 +3,7 @@
 
 #include "proto/base/buffer.h"
 
-#define CALENDAR_DAY_S 86400
+constexpr int CALENDAR_DAY_S = 86400;
 
 enum calendar_form {
     CALENDAR_DATE,    /* 2024-02-29 */

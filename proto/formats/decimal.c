@@ -7,7 +7,7 @@
 #include "proto/base/json.h"
 #include "proto/formats/limits.h"
 
-#define BYTES_MAX (DECIMAL_DIGITS_MAX / 2)
+constexpr int BYTES_MAX = DECIMAL_DIGITS_MAX / 2;
 
 static void negate(uint8_t *bytes, size_t size)
 {

@@ -4,8 +4,8 @@
 #include "proto/base/check.h"
 #include "proto/base/slice.h"
 
-#define ADDRESS_NEEDS_PORT (-1)
-#define ADDRESS_KAFKA_PORT 9092
+constexpr int ADDRESS_NEEDS_PORT = -1;
+constexpr int ADDRESS_KAFKA_PORT = 9092;
 
 struct address {
     char name[64];  /* of a listener or a protocol; may be "" */

@@ -7,7 +7,7 @@
 #include "proto/base/time_text.h"
 #include "proto/base/vec.h"
 
-#define NUMBERS_SHOWN 30 /* the longest list of partitions in a sentence, in bytes */
+constexpr int NUMBERS_SHOWN = 30; /* the longest list of partitions in a sentence, in bytes */
 
 struct events_row events_row_copy(struct arena *arena, const struct events_row *row)
 {

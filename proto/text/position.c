@@ -9,8 +9,8 @@
 
 #include "proto/base/check.h"
 
-#define DAY_MS           86400000
-#define ZONE_MINUTES_MAX (18 * 60) /* as in Java */
+constexpr int DAY_MS = 86400000;
+constexpr int ZONE_MINUTES_MAX = 18 * 60; /* as in Java */
 #define MILLISECONDS_FROM                                                                          \
     100000000000 /* smaller numbers are seconds; in seconds, this is the year 5138 */
 

@@ -10,9 +10,9 @@
 
 #include "proto/base/clock.h"
 
-#define EVERY_MS  100
-#define BAR_WIDTH 20
-#define ERASE     "\r\033[K"
+constexpr int EVERY_MS = 100;
+constexpr int BAR_WIDTH = 20;
+#define ERASE "\r\033[K"
 
 /* A process has one terminal. */
 static int64_t shown_ms; /* 0: there is no line */

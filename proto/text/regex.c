@@ -11,14 +11,14 @@
 
 #include "proto/base/utf8.h"
 
-#define RE2_CODE_MAX     16384 /* bytes of compiled code; limits the cost of matching a name */
-#define NEST_MAX         250
-#define NAME_STEPS_MAX   1000000
-#define RULE_STEPS_MAX   100000
-#define SEARCH_HEAP_KIB  32
-#define WORKSPACE_MARGIN 8192
-#define CASE_ROOM        3 /* one letter may become this many in the other case */
-#define WHOLE            (PCRE2_ANCHORED | PCRE2_ENDANCHORED)
+constexpr int RE2_CODE_MAX = 16384; /* bytes of compiled code; limits the cost of matching a name */
+constexpr int NEST_MAX = 250;
+constexpr int NAME_STEPS_MAX = 1000000;
+constexpr int RULE_STEPS_MAX = 100000;
+constexpr int SEARCH_HEAP_KIB = 32;
+constexpr int WORKSPACE_MARGIN = 8192;
+constexpr int CASE_ROOM = 3; /* one letter may become this many in the other case */
+#define WHOLE (PCRE2_ANCHORED | PCRE2_ENDANCHORED)
 
 struct regex {
     enum regex_kind kind;

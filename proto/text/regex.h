@@ -3,7 +3,7 @@
 
 #include "proto/base/buffer.h"
 
-#define REGEX_REASON_SIZE 160
+constexpr int REGEX_REASON_SIZE = 160;
 
 enum regex_kind {
     /* What a client sends. Its size is limited, and the time for a match depends only on the two

@@ -5,8 +5,8 @@
 #include "proto/base/vec.h"
 #include "proto/text/regex.h"
 
-#define PATTERN_MAX 4096 /* bytes */
-#define REPEAT_MAX  1000 /* as in RE2 */
+constexpr int PATTERN_MAX = 4096; /* bytes */
+constexpr int REPEAT_MAX = 1000;  /* as in RE2 */
 
 /* --- Syntax that RE2 does not have --- */
 

@@ -8,8 +8,8 @@
 
 #include "proto/base/utf8.h"
 
-#define FILE_BYTES_MAX (64 << 20)
-#define READ_BYTES     (64 << 10)
+constexpr int FILE_BYTES_MAX = 64 << 20;
+constexpr int READ_BYTES = 64 << 10;
 
 static void from_utf16(struct slice s, bool little, struct buffer *out)
 {

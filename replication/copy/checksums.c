@@ -9,9 +9,9 @@
 #include "proto/base/buffer.h"
 #include "proto/base/crc32c.h"
 
-#define CHUNK_BYTES    (1 << 20)
-#define TEXT_BYTES_MAX (64 << 20)
-#define LINE           "%08" PRIx32 " %s\n"
+constexpr int CHUNK_BYTES = 1 << 20;
+constexpr int TEXT_BYTES_MAX = 64 << 20;
+#define LINE "%08" PRIx32 " %s\n"
 
 void checksums_deinit(struct checksums *c)
 {

@@ -14,7 +14,7 @@
 #include "replication/journal/replay.h"
 #include "replication/log/log_journal.h"
 
-#define KEY_SIZE 320
+constexpr int KEY_SIZE = 320;
 
 struct piece {
     int64_t mark, position;

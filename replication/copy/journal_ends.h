@@ -5,7 +5,7 @@
 #include "proto/base/slice.h"
 #include "replication/log/files/fs.h"
 
-#define JOURNAL_ENDS_BYTES_MAX (256 << 20)
+constexpr int JOURNAL_ENDS_BYTES_MAX = 256 << 20;
 
 struct journal_ends;
 

@@ -11,10 +11,10 @@
 #include "replication/log/log_start.h"
 #include "replication/replicas/replicas_internal.h"
 
-#define CHECKPOINTS_AGE_MS_MAX 1000
-#define CHANGES_MAX            100
-#define DAMAGES_MAX            3
-#define PAUSE_US               100000
+constexpr int CHECKPOINTS_AGE_MS_MAX = 1000;
+constexpr int CHANGES_MAX = 100;
+constexpr int DAMAGES_MAX = 3;
+constexpr int PAUSE_US = 100000;
 
 struct live_dir {
     struct log_dir dir; /* only its path and its checkpoints */

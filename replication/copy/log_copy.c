@@ -25,8 +25,8 @@
 #include "replication/log/log_parts.h"
 #include "replication/log/log_start.h"
 
-#define CHUNK_BYTES    (1 << 20)
-#define TEXT_BYTES_MAX 4096
+constexpr int CHUNK_BYTES = 1 << 20;
+constexpr int TEXT_BYTES_MAX = 4096;
 
 struct held {
     int64_t base_offset;

@@ -9,9 +9,9 @@
 #include "proto/base/vec.h"
 #include "proto/base/waiting.h"
 
-#define SMALL_BYTES       (64 << 10) /* to free so much takes no longer than to change a name */
-#define PIECE_BYTES_MIN   (32 << 10) /* a smaller read or write, as of an index, is no piece */
-#define FILES_TO_FREE_MAX 64         /* each keeps a descriptor */
+constexpr int SMALL_BYTES = 64 << 10; /* to free so much takes no longer than to change a name */
+constexpr int PIECE_BYTES_MIN = 32 << 10; /* a smaller read or write, as of an index, is no piece */
+constexpr int FILES_TO_FREE_MAX = 64;     /* each keeps a descriptor */
 
 static thread_local bool in_background;
 

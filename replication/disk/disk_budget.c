@@ -3,22 +3,25 @@
 
 #include "proto/base/check.h"
 
-#define PIECE_US    4000
-#define PIECE_SYNCS 2   /* on a slow disk, shorter pieces would spend most of their time seeking */
-#define CACHED_US   100 /* a write that ends sooner had nothing to do */
+constexpr int PIECE_US = 4000;
+constexpr int PIECE_SYNCS =
+    2; /* on a slow disk, shorter pieces would spend most of their time seeking */
+constexpr int CACHED_US = 100; /* a write that ends sooner had nothing to do */
 /* A cloud disk is quick until it has used up a burst. Pieces must still be small at that moment. */
-#define GROWTH_PART     16
-#define PAUSE_US        100000  /* after so long without a piece, the work counts as new */
-#define COMMITS_US      1000000 /* after so long without a commit, the disk counts as idle */
-#define REST_PART       4
-#define REST_US_MAX     50000 /* a piece that met a hang tells nothing about the next one */
-#define FREE_SYNC_US    2000  /* each piece of freeing needs a sync, so slower disks free more */
-#define FREE_PIECES_MAX 16
-#define CATCH_UP_US     1000000
+constexpr int GROWTH_PART = 16;
+constexpr int PAUSE_US = 100000;    /* after so long without a piece, the work counts as new */
+constexpr int COMMITS_US = 1000000; /* after so long without a commit, the disk counts as idle */
+constexpr int REST_PART = 4;
+constexpr int REST_US_MAX = 50000; /* a piece that met a hang tells nothing about the next one */
+constexpr int FREE_SYNC_US =
+    2000; /* each piece of freeing needs a sync, so slower disks free more */
+constexpr int FREE_PIECES_MAX = 16;
+constexpr int CATCH_UP_US = 1000000;
 /* A follower whose flushes take twice as long cannot join an ISR (partition/isr.c). */
-#define ROLL_SLOW_MS      500
-#define ROLL_PART         10
-#define ROLL_PAUSE_MS_MAX 60000 /* a flush that met a hang tells nothing about the next ones */
+constexpr int ROLL_SLOW_MS = 500;
+constexpr int ROLL_PART = 10;
+constexpr int ROLL_PAUSE_MS_MAX =
+    60000; /* a flush that met a hang tells nothing about the next ones */
 
 int64_t disk_budget_write_bytes(const struct disk_budget *b, int64_t now_us)
 {

@@ -14,10 +14,11 @@
 
 #include <stdint.h>
 
-#define DISK_BUDGET_WRITE_BYTES_MIN (512 << 10) /* 4 ms of a small cloud disk */
-#define DISK_BUDGET_WRITE_BYTES_MAX (4 << 20)   /* a disk's cache may hide what a write costs */
-#define DISK_BUDGET_FREE_BYTES      (4 << 20)   /* with `discard`, a MiB takes about 1 ms */
-#define DISK_BUDGET_SHORT_BYTES     (1 << 30)   /* one more segment may fill such a disk */
+constexpr int DISK_BUDGET_WRITE_BYTES_MIN = 512 << 10; /* 4 ms of a small cloud disk */
+constexpr int DISK_BUDGET_WRITE_BYTES_MAX = 4
+                                            << 20; /* a disk's cache may hide what a write costs */
+constexpr int DISK_BUDGET_FREE_BYTES = 4 << 20;    /* with `discard`, a MiB takes about 1 ms */
+constexpr int DISK_BUDGET_SHORT_BYTES = 1 << 30;   /* one more segment may fill such a disk */
 
 struct disk_budget {
     int64_t write_bytes;       /* of a piece, as it was learned */

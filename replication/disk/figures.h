@@ -16,7 +16,7 @@ struct folder_health {
     bool failed;
 };
 
-#define FOLDER_SYNC_BUCKETS 13
+constexpr int FOLDER_SYNC_BUCKETS = 13;
 /* The longest sync of each bucket. The last one is INT64_MAX. */
 extern const int64_t FOLDER_SYNC_BOUNDS_US[FOLDER_SYNC_BUCKETS];
 

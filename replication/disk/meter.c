@@ -2,8 +2,9 @@
 #include "replication/disk/meter.h"
 #include "proto/base/vec.h"
 
-#define SPAN_US (1000000 / METER_SPANS)
-#define FULL_US 2000000 /* a disk counts as full for so long after a call has found it so */
+constexpr int SPAN_US = 1000000 / METER_SPANS;
+constexpr int FULL_US =
+    2000000; /* a disk counts as full for so long after a call has found it so */
 
 const int64_t FOLDER_SYNC_BOUNDS_US[FOLDER_SYNC_BUCKETS] = {
     1000,   2500,   5000,    10000,   25000,    50000,    100000,

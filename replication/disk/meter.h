@@ -6,8 +6,8 @@
 #include "proto/base/thread.h"
 #include "replication/disk/figures.h"
 
-#define METER_CALLS 128 /* more calls at once are not watched, but older ones are */
-#define METER_SPANS 4   /* the last second is divided into so many */
+constexpr int METER_CALLS = 128; /* more calls at once are not watched, but older ones are */
+constexpr int METER_SPANS = 4;   /* the last second is divided into so many */
 
 struct meter_call {
     _Atomic int64_t began_us; /* 0: free */

@@ -11,7 +11,7 @@
 
 /* Nobody waits longer for one piece. The scrubber and the mover serve other disks as well, and a
  * disk whose writes hang may still be read. */
-#define STUCK_US 1000000
+constexpr int STUCK_US = 1000000;
 
 void pieces_init(struct pieces *p)
 {

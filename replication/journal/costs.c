@@ -3,16 +3,17 @@
 
 #include "proto/base/check.h"
 
-#define BYTES_A_US    100 /* even a spinning disk writes so fast in one piece */
-#define SAMPLES       16  /* about so many of the last syncs count */
-#define ORDINARY_US   5000
-#define DENSE_ENTRIES 5000     /* a second; a few clients that wait for each answer make fewer */
-#define DENSE_WIDTH   3        /* entries of a commit */
-#define PAUSE_COMMITS 3        /* a pause is as long as so many, */
-#define PAUSE_US      2400     /* but ends so long after the last one began */
-#define DRAIN_SYNCS   4        /* a drain pauses for as long as so many of its syncs take, */
-#define DRAIN_US      20000    /* and at most so long */
-#define DRAIN_ALL_US  10000000 /* for all its pauses */
+constexpr int BYTES_A_US = 100; /* even a spinning disk writes so fast in one piece */
+constexpr int SAMPLES = 16;     /* about so many of the last syncs count */
+constexpr int ORDINARY_US = 5000;
+constexpr int DENSE_ENTRIES =
+    5000;                        /* a second; a few clients that wait for each answer make fewer */
+constexpr int DENSE_WIDTH = 3;   /* entries of a commit */
+constexpr int PAUSE_COMMITS = 3; /* a pause is as long as so many, */
+constexpr int PAUSE_US = 2400;   /* but ends so long after the last one began */
+constexpr int DRAIN_SYNCS = 4;   /* a drain pauses for as long as so many of its syncs take, */
+constexpr int DRAIN_US = 20000;  /* and at most so long */
+constexpr int DRAIN_ALL_US = 10000000; /* for all its pauses */
 
 void costs_sync_began(struct costs *c, int64_t now_us)
 {

@@ -10,8 +10,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define COSTS_BYTES_MIN (40 << 10) /* the CPU pays for a sync, too, however fast the disk is */
-#define COSTS_BYTES_MAX (1 << 20)
+constexpr int COSTS_BYTES_MIN = 40
+                                << 10; /* the CPU pays for a sync, too, however fast the disk is */
+constexpr int COSTS_BYTES_MAX = 1 << 20;
 
 /* Of one log folder. It begins zeroed. */
 struct costs {

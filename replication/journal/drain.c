@@ -8,8 +8,8 @@
 #include "replication/journal/costs.h"
 #include "replication/log/segments/owed.h"
 
-#define STANDS_BY_US 20000 /* a thread that is not wanted looks again after this time */
-#define GROUP        32    /* segments whose bytes go to the disk together */
+constexpr int STANDS_BY_US = 20000; /* a thread that is not wanted looks again after this time */
+constexpr int GROUP = 32;           /* segments whose bytes go to the disk together */
 
 static void write_back(const struct drain *d, size_t from)
 {

@@ -9,11 +9,12 @@
 #include "proto/base/order.h"
 #include "proto/wire.h"
 
-#define VERSION         4
-#define VERSION_EMPTY   3 /* the same without layouts, which an emptied journal cannot have */
-#define VERSION_OLDEST  2 /* the same, with blocks of at most 2 MiB */
-#define CHECKSUM_SIZE   4
-#define ENTRY_HEAD_SIZE 29
+constexpr int VERSION = 4;
+constexpr int VERSION_EMPTY =
+    3; /* the same without layouts, which an emptied journal cannot have */
+constexpr int VERSION_OLDEST = 2; /* the same, with blocks of at most 2 MiB */
+constexpr int CHECKSUM_SIZE = 4;
+constexpr int ENTRY_HEAD_SIZE = 29;
 
 static uint32_t checksum(const uint8_t *bytes, size_t size)
 {

@@ -17,11 +17,11 @@
 
 #include "proto/base/buffer.h"
 
-#define JOURNAL_FILE            ".millrace-journal"
-#define JOURNAL_HEADER_SIZE     32
-#define JOURNAL_BLOCK_HEAD_SIZE 32
-#define JOURNAL_BLOCK_BYTES_MAX (10 << 20)
-#define JOURNAL_LAYOUT          (-1) /* as an entry's position */
+#define JOURNAL_FILE ".millrace-journal"
+constexpr int JOURNAL_HEADER_SIZE = 32;
+constexpr int JOURNAL_BLOCK_HEAD_SIZE = 32;
+constexpr int JOURNAL_BLOCK_BYTES_MAX = 10 << 20;
+constexpr int JOURNAL_LAYOUT = -1; /* as an entry's position */
 
 struct journal_header {
     int64_t id;

@@ -50,16 +50,16 @@
 #include "replication/log/log_journal.h"
 #include "replication/log/segments/segment.h"
 
-#define ENTRIES_MAX  9 /* of a flush */
-#define HUGE_PAGE    (2 << 20)
-#define FIRST_UNITS  256 /* the file's first size */
-#define BEHIND_UNITS 16  /* a segment with fewer is not written behind */
-#define FILL_UNITS   64  /* zeros ahead of the head */
-#define ERASE_UNITS  64  /* at a time, because the next commit waits for them */
-#define SMALL_UNITS  16  /* only such commits gain from the zeros */
+constexpr int ENTRIES_MAX = 9; /* of a flush */
+constexpr int HUGE_PAGE = 2 << 20;
+constexpr int FIRST_UNITS = 256; /* the file's first size */
+constexpr int BEHIND_UNITS = 16; /* a segment with fewer is not written behind */
+constexpr int FILL_UNITS = 64;   /* zeros ahead of the head */
+constexpr int ERASE_UNITS = 64;  /* at a time, because the next commit waits for them */
+constexpr int SMALL_UNITS = 16;  /* only such commits gain from the zeros */
 /* A sync waits several times for all that the disk has queued. Beside a drain, the journal keeps
  * its share of the disk only with large commits. */
-#define COMMIT_UNITS 4096
+constexpr int COMMIT_UNITS = 4096;
 
 /* What was added since the last commit. */
 struct commit {

@@ -13,7 +13,7 @@
 
 struct journal;
 
-#define JOURNAL_UNIT 4096 /* a block never shares a page with an earlier one */
+constexpr int JOURNAL_UNIT = 4096; /* a block never shares a page with an earlier one */
 
 /* Where a journal is. */
 struct journal_place {

@@ -23,8 +23,8 @@
 #include "replication/log/recovery/restoring.h"
 #include "replication/log/segments/owed.h"
 
-#define UNCACHE_BYTES (8 << 20)  /* what was read would push records out of the page cache */
-#define RUNS_BYTES    (16 << 20) /* each segment's run may reach an equal part of this */
+constexpr int UNCACHE_BYTES = 8 << 20; /* what was read would push records out of the page cache */
+constexpr int RUNS_BYTES = 16 << 20;   /* each segment's run may reach an equal part of this */
 
 /* Entries that follow each other in a segment. A write for each would take most of the time. */
 struct run {

@@ -7,8 +7,8 @@
 #include "proto/base/mutant.h"
 #include "replication/log/segments/held.h"
 
-#define BLOCK_BYTES (8 << 20)
-#define DEMAND_MS   4000
+constexpr int BLOCK_BYTES = 8 << 20;
+constexpr int DEMAND_MS = 4000;
 
 void ring_init(struct ring *r, int64_t unit, int64_t limit)
 {

@@ -11,10 +11,10 @@
 
 #include <stdint.h>
 
-#define RING_DRAINERS_MAX 16
-#define RING_AGE_MS       30000 /* the kernel has written most pages of the segments by then */
+constexpr int RING_DRAINERS_MAX = 16;
+constexpr int RING_AGE_MS = 30000; /* the kernel has written most pages of the segments by then */
 
-#define RING_RUNS_MAX 16
+constexpr int RING_RUNS_MAX = 16;
 
 struct ring {
     int64_t unit;       /* the header's room; all positions and sizes are multiples of it */
@@ -46,7 +46,7 @@ int64_t ring_drain_due_ms(const struct ring *r);
  * unless room gets short. */
 int ring_drainers(const struct ring *r);
 
-#define RING_PACE_MS 500
+constexpr int RING_PACE_MS = 500;
 
 /* Whether appends wait in memory (held.h) after a time in which the journal took
  * `entries_a_second`. It pays from `wanted` on. A write that comes later cannot be refused any

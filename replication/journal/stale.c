@@ -7,8 +7,8 @@
 #include "proto/base/check.h"
 #include "proto/base/vec.h"
 
-#define AGE_NEW  1
-#define AGE_RIPE 3
+constexpr int AGE_NEW = 1;
+constexpr int AGE_RIPE = 3;
 
 void stale_init(struct stale *s, int64_t unit)
 {

@@ -9,7 +9,7 @@
 
 #include "replication/journal/ring.h"
 
-#define STALE_ROUND_MS RING_AGE_MS
+constexpr int STALE_ROUND_MS = RING_AGE_MS;
 
 struct stale {
     int64_t unit;

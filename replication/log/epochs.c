@@ -8,7 +8,7 @@
 
 #include "proto/base/buffer.h"
 
-#define FILE_BYTES_MAX (16 * 1024 * 1024)
+constexpr int FILE_BYTES_MAX = 16 * 1024 * 1024;
 
 void epochs_init(struct epochs *e, const struct fs *fs, const char *path)
 {

@@ -7,7 +7,7 @@
 
 #include "proto/wire.h"
 
-#define EPOCH_SIZE 12
+constexpr int EPOCH_SIZE = 12;
 
 static void put(struct buffer *out, int64_t number, int size)
 {

@@ -12,7 +12,7 @@
 #include "proto/base/buffer.h"
 #include "replication/log/epochs.h"
 
-#define LAYOUT_TEXT_BYTES_MAX 4096
+constexpr int LAYOUT_TEXT_BYTES_MAX = 4096;
 
 enum layout_flag {
     LAYOUT_FIRST = 1,  /* nothing in the folder was synced, not even partition.metadata */

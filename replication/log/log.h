@@ -282,7 +282,7 @@ struct log_flush {
     int helpers; /* the caller may set it: log_flush_sync() starts at most so many threads */
 };
 
-#define LOG_ROLL_LATE_MS_MAX 60000 /* retention and compaction wait for closed segments */
+constexpr int LOG_ROLL_LATE_MS_MAX = 60000; /* retention and compaction wait for closed segments */
 /* Until this monotonic time, segments may get that much older than segment.ms. The lock is held. */
 void log_put_off_rolls(struct log *log, int64_t until_ms);
 

@@ -6,9 +6,9 @@
 #include "replication/log/files/file_names.h"
 #include "replication/log/log_owner.h"
 
-#define LOG_MARKS 64 /* the newest batches, whose positions are known without reading */
+constexpr int LOG_MARKS = 64; /* the newest batches, whose positions are known without reading */
 /* Of a stored batch whose records are read. */
-#define LOG_INFLATED_BYTES_MAX (256 * 1024 * 1024)
+constexpr int LOG_INFLATED_BYTES_MAX = 256 * 1024 * 1024;
 
 /* The position of a batch in the active segment. */
 struct log_mark {

@@ -22,7 +22,7 @@ struct segment;
 #define LOG_LEFT_SUFFIX ".unjournaled"
 /* A log's first mark is a multiple of this. So the quotient tells whose a mark is, however often
  * each log has left. */
-#define LOG_MARKS_APART (INT64_C(1) << 32)
+constexpr int64_t LOG_MARKS_APART = INT64_C(1) << 32;
 
 /* What a flush gives the journal if more has changed than the end of the active segment. */
 struct log_changes {

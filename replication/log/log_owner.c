@@ -4,7 +4,7 @@
 #include "proto/base/prefetch.h"
 #include "replication/log/log_internal.h"
 
-#define PRODUCERS_MAX 4 /* of more, most would be prefetched in vain */
+constexpr int PRODUCERS_MAX = 4; /* of more, most would be prefetched in vain */
 
 const struct fs *log_fs(const struct log *log)
 {

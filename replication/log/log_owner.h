@@ -26,7 +26,7 @@ void log_pause_compaction(struct log *log, int64_t until_ms);
 /* Compaction gives up on a damaged log. Call this after a repair. */
 void log_retry_compaction(struct log *log);
 
-#define LOG_PLACES 7
+constexpr int LOG_PLACES = 7;
 /* Where the parts that an append needs are in memory, for proto/base/prefetch.h. */
 void log_places(const struct log *log, uintptr_t places[LOG_PLACES]);
 

@@ -7,7 +7,8 @@
 #include "replication/log/log_internal.h"
 #include "replication/log/log_purges.h"
 
-#define SKIPPED_BYTES_MAX (16 * 1024 * 1024) /* of which a search by time checks the checksums */
+constexpr int SKIPPED_BYTES_MAX =
+    16 * 1024 * 1024; /* of which a search by time checks the checksums */
 
 /* Returns the mark of the first batch with last offset >= offset. NULL: it is older than all
  * marks. */

@@ -11,7 +11,7 @@
 #include "proto/base/logging.h"
 #include "replication/log/log_internal.h"
 
-#define TEXT_BYTES_MAX 4096
+constexpr int TEXT_BYTES_MAX = 4096;
 
 void log_print_number(int64_t number, char text[LOG_NUMBER_SIZE])
 {

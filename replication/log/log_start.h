@@ -9,7 +9,7 @@
 #include "replication/log/files/fs.h"
 
 /* A file with one number has three lines: the version 0, the number, and a checksum of both. */
-#define LOG_NUMBER_SIZE 64
+constexpr int LOG_NUMBER_SIZE = 64;
 void log_print_number(int64_t number, char text[LOG_NUMBER_SIZE]);
 
 /* Reads such a file from a log's folder. *number is `missing` if there is none, or if it is

@@ -4,7 +4,7 @@
 #include "replication/log/log_internal.h"
 
 /* The walk holds the partition's lock. So the batch after these counts, whatever it has. */
-#define SKIPPED_MAX 4096
+constexpr int SKIPPED_MAX = 4096;
 
 static size_t first_marker_from(const struct txn_index *ix, int64_t offset)
 {

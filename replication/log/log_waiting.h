@@ -4,7 +4,7 @@
 #include "replication/log/log.h"
 
 /* In place of a timestamp. It travels between nodes; older ones take it for "not known". */
-#define LOG_NOTHING_WAITS (-2)
+constexpr int LOG_NOTHING_WAITS = -2;
 
 /* Returns the timestamp of the first batch in [offset, end_offset) that has a record for a
  * consumer. Transaction markers do not count, nor records that were aborted, deleted or compacted

@@ -19,14 +19,14 @@
 #include "proto/base/crc32c.h"
 #include "proto/wire.h"
 
-#define SNAPSHOT_VERSION     1
-#define SNAPSHOT_HEADER_SIZE 10 /* version, checksum, count */
-#define SNAPSHOT_CRC_END     6  /* the checksum covers what follows it */
-#define SNAPSHOT_ENTRY_SIZE  46
-#define SNAPSHOT_BYTES_MAX   (INT64_C(1) << 30)
+constexpr int SNAPSHOT_VERSION = 1;
+constexpr int SNAPSHOT_HEADER_SIZE = 10; /* version, checksum, count */
+constexpr int SNAPSHOT_CRC_END = 6;      /* the checksum covers what follows it */
+constexpr int SNAPSHOT_ENTRY_SIZE = 46;
+constexpr int64_t SNAPSHOT_BYTES_MAX = INT64_C(1) << 30;
 /* More than this between two calls comes from a change of the clock. */
-#define LOOK_MS_MAX (60 * 60 * 1000)
-#define SEQUENCES   (INT64_C(1) << 31) /* 0 .. 2147483647, then 0 again */
+constexpr int LOOK_MS_MAX = 60 * 60 * 1000;
+constexpr int64_t SEQUENCES = INT64_C(1) << 31; /* 0 .. 2147483647, then 0 again */
 
 void producers_deinit(struct producers *ps)
 {

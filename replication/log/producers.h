@@ -16,7 +16,7 @@
 #include "replication/log/log.h"
 #include "replication/log/segments/txn_index.h"
 
-#define PRODUCER_BATCHES 5
+constexpr int PRODUCER_BATCHES = 5;
 
 struct producer_batch {
     int64_t base_offset;

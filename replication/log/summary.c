@@ -11,7 +11,7 @@
 #include "proto/base/mutant.h"
 #include "replication/log/log_internal.h"
 
-#define TEXT_SIZE 256
+constexpr int TEXT_SIZE = 256;
 
 static uint32_t add_number(uint32_t crc, int64_t number)
 {

@@ -8,14 +8,14 @@
 #include "proto/base/mutant.h"
 #include "replication/partition/partition.h"
 
-#define REQUESTS_OUT_MAX 2
-#define EPOCH_NONE       -1
-#define EPOCH_OPENS      0
-#define NOT_ASKED        INT64_MAX
+constexpr int REQUESTS_OUT_MAX = 2;
+constexpr int EPOCH_NONE = -1;
+constexpr int EPOCH_OPENS = 0;
+constexpr int64_t NOT_ASKED = INT64_MAX;
 /* Records that a full disk has refused are sent again. The back-off grows with their size, so that
  * they do not fill the leader's link. */
-#define REFUSED_BYTES_PER_MS 1024
-#define REFUSED_MS_MAX       1000
+constexpr int REFUSED_BYTES_PER_MS = 1024;
+constexpr int REFUSED_MS_MAX = 1000;
 
 /* A throttled partition gets one answer for each round trip, whatever its rate. So its answers are
  * doubled with the rate. But they hold up others, so only if it has not gained on the leader. */

@@ -26,7 +26,7 @@
 
 struct fetcher_position;
 
-#define REPLICAS_MAX 32 /* the most replicas that a partition may have */
+constexpr int REPLICAS_MAX = 32; /* the most replicas that a partition may have */
 
 /* Who may append to a partition. */
 enum partition_writers {

@@ -8,7 +8,7 @@
 #include "replication/partition/partition_internal.h"
 
 /* A mirror takes no higher offset from its source. */
-#define BEYOND_ALL_LOGS (INT64_MAX / 4 * 3)
+constexpr int64_t BEYOND_ALL_LOGS = INT64_MAX / 4 * 3;
 
 static bool is_or_was_mirrored(const struct partition *p)
 {

@@ -23,8 +23,8 @@
 
 /* How long the leader waits without any progress. The handover is then called off, which loses
  * nothing, and a demoted leader begins another. A stop or a move goes on, so it waits longer. */
-#define HANDOVER_STALL_MS        4000
-#define HANDOVER_NEEDED_STALL_MS 10000
+constexpr int HANDOVER_STALL_MS = 4000;
+constexpr int HANDOVER_NEEDED_STALL_MS = 10000;
 
 /* This node stops: the replica takes no more batches. Call it until the verdict is not
  * HANDOVER_WAITS. A follower is always ready. */

@@ -11,20 +11,20 @@
 /* How long the leader waits before it sends a refused proposal again, or proposes its follower
  * again. The pause doubles with each refusal, up to the second value. It saves space in the
  * metadata log, where each proposal is an entry. */
-#define ISR_PROPOSAL_RETRY_MS     500
-#define ISR_PROPOSAL_RETRY_MAX_MS 16000
+constexpr int ISR_PROPOSAL_RETRY_MS = 500;
+constexpr int ISR_PROPOSAL_RETRY_MAX_MS = 16000;
 /* A follower that is about to join the ISR holds the high watermark back, so that it can catch up.
  * It does so only if it fetched within this time, or twice that if it is slow
  * (isr_joining_ms()). */
-#define ISR_JOINING_WAIT_MS 1000
+constexpr int ISR_JOINING_WAIT_MS = 1000;
 /* And only if it had the whole log within this time, so that no write waits longer. A
  * record may need two fetches until it is confirmed, and the high watermark two more. */
-#define ISR_JOINING_LAG_MS (4 * ISR_JOINING_WAIT_MS)
+constexpr int ISR_JOINING_LAG_MS = 4 * ISR_JOINING_WAIT_MS;
 /* A time long ago. The present time can be subtracted from it without an overflow. */
-#define FOLLOWER_NEVER (INT64_MIN / 2)
+constexpr int64_t FOLLOWER_NEVER = INT64_MIN / 2;
 
 /* An answer that tells a follower to truncate has arrived after this time, or never will. */
-#define FOLLOWER_CUT_MS 6000
+constexpr int FOLLOWER_CUT_MS = 6000;
 
 /* What the leader knows of a replica in the current leader epoch. */
 struct follower {

@@ -45,9 +45,9 @@
 #include "replication/partition/partition_purges.h"
 #include "replication/partition/partition_tier.h"
 
-#define MAGIC_POSITION 16 /* in all formats */
+constexpr int MAGIC_POSITION = 16; /* in all formats */
 /* One empty batch fills 2^31 offsets at most. A log begins anew after a larger loss. */
-#define FILLED_MAX (INT64_C(1) << 36)
+constexpr int64_t FILLED_MAX = INT64_C(1) << 36;
 
 bool partition_is_mirrored(const struct partition *p)
 {

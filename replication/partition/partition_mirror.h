@@ -26,7 +26,7 @@
 
 #include "replication/partition/partition.h"
 
-#define MIRROR_UNCOMMITTED_BYTES_MAX (32 << 20) /* above the high watermark of a partition */
+constexpr int MIRROR_UNCOMMITTED_BYTES_MAX = 32 << 20; /* above the high watermark of a partition */
 
 struct mirror_position {
     int64_t offset;

@@ -8,7 +8,7 @@
 #include "replication/partition/partition_tier.h"
 
 /* A follower may be this far ahead of the leader in its retention by age. */
-#define EARLY_MS_MAX (5 * 60 * 1000)
+constexpr int EARLY_MS_MAX = 5 * 60 * 1000;
 
 int partition_apply_retention(struct partition *p, struct age age)
 {

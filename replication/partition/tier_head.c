@@ -3,9 +3,9 @@
 
 #include "proto/wire.h"
 
-#define EPOCH_SIZE    12
-#define HEAD_SIZE     18 /* up to its epochs */
-#define COMPACTED_BIT 0x40
+constexpr int EPOCH_SIZE = 12;
+constexpr int HEAD_SIZE = 18; /* up to its epochs */
+constexpr int COMPACTED_BIT = 0x40;
 
 /* --- Entries --- */
 

@@ -15,12 +15,12 @@
 
 #include "proto/base/buffer.h"
 
-#define TIER_COMPACTION_FORMAT 2
-#define TIER_FORMAT            1
-#define TIER_FANOUT            32
-#define TIER_LEVELS            16
-#define TIER_ENTRY_SIZE        69
-#define TIER_EPOCHS_MAX        64 /* older ones are forgotten */
+constexpr int TIER_COMPACTION_FORMAT = 2;
+constexpr int TIER_FORMAT = 1;
+constexpr int TIER_FANOUT = 32;
+constexpr int TIER_LEVELS = 16;
+constexpr int TIER_ENTRY_SIZE = 69;
+constexpr int TIER_EPOCHS_MAX = 64; /* older ones are forgotten */
 
 /* An object or a page. Its key has all these fields, but for a page's `objects` and `level`. */
 struct tier_entry {

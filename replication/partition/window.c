@@ -3,10 +3,11 @@
 
 #include "proto/base/check.h"
 
-#define CROSSING_MS 500
-#define GROWTH      3 /* times an answer: one that has waited in the socket seems to take no time */
-#define FIRST_BYTES (16 << 10) /* arrive at once, because TLS shows only whole records */
-#define SYNCS       6          /* of two flushes; one that makes the journal grow has three */
+constexpr int CROSSING_MS = 500;
+constexpr int GROWTH =
+    3; /* times an answer: one that has waited in the socket seems to take no time */
+constexpr int FIRST_BYTES = 16 << 10; /* arrive at once, because TLS shows only whole records */
+constexpr int SYNCS = 6; /* of two flushes; one that makes the journal grow has three */
 
 /* An answer that came in time proves only that the link carries at least so much. */
 static int64_t by_one_answer(int64_t link_bytes, int64_t bytes, int64_t took_ms)

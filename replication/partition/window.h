@@ -10,7 +10,7 @@
 
 #include <stdint.h>
 
-#define WINDOW_BYTES_MIN (128 << 10)
+constexpr int WINDOW_BYTES_MIN = 128 << 10;
 
 struct link_window {
     int64_t link_bytes;          /* what the link carries in half a second */

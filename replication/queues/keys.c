@@ -1,7 +1,7 @@
 /* The records of each key form a doubly linked list. */
 #include "replication/queues/keys.h"
 
-#define NEWEST_ENTRY_BYTES 96 /* with its key and its slots */
+constexpr int NEWEST_ENTRY_BYTES = 96; /* with its key and its slots */
 
 void keys_deinit(struct keys *k)
 {

@@ -6,7 +6,8 @@
 #include "proto/text/letter_headers.h"
 #include "proto/wire.h"
 
-#define RECORD_BYTES 32 /* the most that a record needs beside its key, value and headers */
+constexpr int RECORD_BYTES =
+    32; /* the most that a record needs beside its key, value and headers */
 
 struct headers {
     struct buffer bytes;

@@ -6,7 +6,7 @@
 #include "proto/base/check.h"
 #include "proto/base/rng.h"
 
-#define NEVER INT64_MAX
+constexpr int64_t NEVER = INT64_MAX;
 
 struct span_node {
     struct span span;

@@ -7,11 +7,11 @@
 #include "proto/text/position.h"
 #include "replication/queues/share_internal.h"
 
-#define SOON_MS          2000 /* a record that is due within this time gets its exact time */
-#define READY_LOCKS      4    /* so many times locks_max records are kept ready */
-#define DELAYED_KEYS_MAX 1000000
-#define TIME_MS_MIN      100000000000    /* 1973; less is a time in seconds, or a duration */
-#define TIME_MS_MAX      253402300799999 /* the end of the year 9999 */
+constexpr int SOON_MS = 2000;  /* a record that is due within this time gets its exact time */
+constexpr int READY_LOCKS = 4; /* so many times locks_max records are kept ready */
+constexpr int DELAYED_KEYS_MAX = 1000000;
+constexpr int64_t TIME_MS_MIN = 100000000000; /* 1973; less is a time in seconds, or a duration */
+constexpr int64_t TIME_MS_MAX = 253402300799999; /* the end of the year 9999 */
 
 static bool has_enough(const struct share_partition *sp)
 {

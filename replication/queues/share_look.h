@@ -12,11 +12,11 @@
 
 #include "replication/queues/share_partition.h"
 
-#define SHARE_LOOK_RECORDS 4096  /* about so many notes at a time */
-#define SHARE_KEYS_MAX     50000 /* records whose keys are known, beside delayed ones */
+constexpr int SHARE_LOOK_RECORDS = 4096; /* about so many notes at a time */
+constexpr int SHARE_KEYS_MAX = 50000;    /* records whose keys are known, beside delayed ones */
 
-#define SHARE_DUE_NONE 0
-#define SHARE_DUE_BAD  (-1)
+constexpr int SHARE_DUE_NONE = 0;
+constexpr int SHARE_DUE_BAD = -1;
 
 struct share_note {
     int64_t offset;

@@ -6,9 +6,9 @@
 #include "proto/base/order.h"
 #include "replication/queues/share_internal.h"
 
-#define DUE_AT_ONCE_MAX 4096 /* spans a tick, so that no tick takes long */
-#define UNSTORED_MAX    64   /* updates */
-#define WALL_LOOK_MS    1000 /* the wall clock may jump */
+constexpr int DUE_AT_ONCE_MAX = 4096; /* spans a tick, so that no tick takes long */
+constexpr int UNSTORED_MAX = 64;      /* updates */
+constexpr int WALL_LOOK_MS = 1000;    /* the wall clock may jump */
 
 /* --- Changes --- */
 

@@ -22,7 +22,7 @@
 
 /* For share_set_room(). A million records that are finished in any order need half as many spans.
  * Twice this number must fit into one batch of a state partition. */
-#define SHARE_RANGES_MAX 600000
+constexpr int SHARE_RANGES_MAX = 600000;
 
 /* The settings in force. */
 struct share_rules {

@@ -4,8 +4,9 @@
 #include "proto/base/mutant.h"
 #include "replication/queues/share_internal.h"
 
-#define IDLE_BYTES_MAX (64 << 10) /* of batches that are sent only because they lie in between */
-#define CHANGED_MAX    4096       /* that wait for an update; the state partition is stuck then */
+constexpr int IDLE_BYTES_MAX =
+    64 << 10;                     /* of batches that are sent only because they lie in between */
+constexpr int CHANGED_MAX = 4096; /* that wait for an update; the state partition is stuck then */
 
 bool share_next(const struct share_partition *sp, int64_t *offset)
 {

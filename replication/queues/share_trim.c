@@ -3,7 +3,7 @@
 
 #include "proto/records.h"
 
-#define BYTES_MIN 512
+constexpr int BYTES_MIN = 512;
 
 /* The acquired ranges that lie at or after the record in hand. */
 struct wanted {

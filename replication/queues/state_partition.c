@@ -36,9 +36,9 @@
 #include "proto/base/mutant.h"
 #include "proto/base/vec.h"
 
-#define STATE_BYTES     128 /* about what a snapshot takes, and each of its ranges */
-#define RANGE_BYTES     29
-#define SNAPSHOTS_BYTES (256 << 10) /* a batch begins no further snapshot after this size */
+constexpr int STATE_BYTES = 128; /* about what a snapshot takes, and each of its ranges */
+constexpr int RANGE_BYTES = 29;
+constexpr int SNAPSHOTS_BYTES = 256 << 10; /* a batch begins no further snapshot after this size */
 
 struct stored_state {
     struct list link; /* in by_age */

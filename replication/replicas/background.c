@@ -11,9 +11,9 @@
 #include "replication/replicas/replicas_internal.h"
 #include "replication/replicas/strays.h"
 
-#define TICK_MS       250
-#define TICK_EMPTY_MS 1000  /* while there are no replicas */
-#define STRAYS_MS     60000 /* between two measurements of what is set aside */
+constexpr int TICK_MS = 250;
+constexpr int TICK_EMPTY_MS = 1000; /* while there are no replicas */
+constexpr int STRAYS_MS = 60000;    /* between two measurements of what is set aside */
 
 struct age replicas_age(const struct replicas *rs)
 {

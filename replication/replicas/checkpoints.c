@@ -31,12 +31,12 @@
 #include "replication/replicas/replicas_internal.h"
 #include "replication/replicas/writer.h"
 
-#define CHECKPOINT_BYTES_MAX (64u << 20)
-#define CLEAN_MARKER         ".kafka_cleanshutdown"
-#define LINE_OF_LOG          " log"
-#define MARKER_EPOCH         "\"brokerEpoch\":"
-#define MARKER_INCARNATION   "\"incarnation\":\"" /* Millrace's own key; Apache Kafka ignores it */
-#define MARKER_JOURNAL       ",\"journal\":true"  /* another one: the folder had a journal */
+constexpr unsigned CHECKPOINT_BYTES_MAX = 64u << 20;
+#define CLEAN_MARKER       ".kafka_cleanshutdown"
+#define LINE_OF_LOG        " log"
+#define MARKER_EPOCH       "\"brokerEpoch\":"
+#define MARKER_INCARNATION "\"incarnation\":\"" /* Millrace's own key; Apache Kafka ignores it */
+#define MARKER_JOURNAL     ",\"journal\":true"  /* another one: the folder had a journal */
 
 static const char *const NAMES[CHECKPOINT_FILES_COUNT] = {
     [CHECKPOINT_RECOVERY_POINTS] = "recovery-point-offset-checkpoint",

@@ -18,9 +18,9 @@
 #include "replication/replicas/mending.h"
 #include "replication/replicas/replicas_internal.h"
 
-#define MAP_LOAD 0.9 /* log.cleaner.io.buffer.load.factor */
-#define HUNG_MS  10000
-#define LOOK_MS  1000
+constexpr double MAP_LOAD = 0.9; /* log.cleaner.io.buffer.load.factor */
+constexpr int HUNG_MS = 10000;
+constexpr int LOOK_MS = 1000;
 
 struct cleaner {
     struct replicas *replicas;                                   /* constant */

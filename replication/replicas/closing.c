@@ -12,9 +12,9 @@
 #include "replication/replicas/replicas_internal.h"
 #include "replication/replicas/writer.h"
 
-#define CLOSE_MS          20000
-#define THREADS_MAX       16 /* a file system combines syncs that come at the same time */
-#define REPLICAS_A_THREAD 64
+constexpr int CLOSE_MS = 20000;
+constexpr int THREADS_MAX = 16; /* a file system combines syncs that come at the same time */
+constexpr int REPLICAS_A_THREAD = 64;
 
 struct closing {
     VEC(struct replica *) replicas; /* the table has their references */

@@ -26,10 +26,10 @@
 
 #define PROBE_NAME ".millrace-probe"
 
-#define PAUSE_MIN_MS   500
-#define PAUSE_MAX_MS   8000
-#define WELL_MS        60000 /* after so long without a failure, the pauses begin anew */
-#define META_BYTES_MAX 65536
+constexpr int PAUSE_MIN_MS = 500;
+constexpr int PAUSE_MAX_MS = 8000;
+constexpr int WELL_MS = 60000; /* after so long without a failure, the pauses begin anew */
+constexpr int META_BYTES_MAX = 65536;
 
 struct left_behind {
     struct list link;

@@ -23,17 +23,18 @@
 #include "replication/replicas/writer.h"
 #include "replication/scrub/scrub.h"
 
-#define WANTED_MAX   10000 /* requested folders of replicas that do not exist yet */
-#define PIECE_BYTES  (1024 * 1024)
-#define TURN_PIECES  16 /* pieces of one replica to copy and sync before the next one's turn */
-#define NEAR_BYTES   (4 * PIECE_BYTES) /* at most this much is copied while appends wait */
-#define HELD_BYTES   (16 * NEAR_BYTES) /* at most this much is copied while flushes wait */
-#define RETRY_MS     5000
-#define LOOK_MS      50
-#define COPIES_OWNER -2 /* node id of copies, which never lead */
-#define ROOM_LOOK_MS 1000
+constexpr int WANTED_MAX = 10000; /* requested folders of replicas that do not exist yet */
+constexpr int PIECE_BYTES = 1024 * 1024;
+constexpr int TURN_PIECES =
+    16; /* pieces of one replica to copy and sync before the next one's turn */
+constexpr int NEAR_BYTES = 4 * PIECE_BYTES; /* at most this much is copied while appends wait */
+constexpr int HELD_BYTES = 16 * NEAR_BYTES; /* at most this much is copied while flushes wait */
+constexpr int RETRY_MS = 5000;
+constexpr int LOOK_MS = 50;
+constexpr int COPIES_OWNER = -2; /* node id of copies, which never lead */
+constexpr int ROOM_LOOK_MS = 1000;
 /* The free space does not show a quota, so the next copy may fill the disk too. */
-#define OVERFLOWED_MS 60000
+constexpr int OVERFLOWED_MS = 60000;
 
 /* While this stays the same, no offset of a replica gets other records. */
 struct history {

@@ -9,7 +9,8 @@
 #include "replication/replicas/replicas_internal.h"
 #include "replication/replicas/writer.h"
 
-#define INDEXES_MS 1000 /* a checkpoint waits so long for indexes; the drain syncs the others */
+constexpr int INDEXES_MS =
+    1000; /* a checkpoint waits so long for indexes; the drain syncs the others */
 
 struct pass {
     struct log_dir *dir;

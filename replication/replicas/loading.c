@@ -36,12 +36,12 @@
 #include "replication/replicas/shelf.h"
 #include "replication/replicas/writer.h"
 
-#define THREADS_A_DIR     2 /* default of num.recovery.threads.per.data.dir */
-#define THREADS_A_DIR_MAX 64
-#define PROGRESS_MS       5000
-#define PROGRESS_POLL_MS  20
-#define DELETE_MS         1000 /* after this time, a start leaves deleted folders to the remover */
-#define DELETED_FOLDER    "-delete"
+constexpr int THREADS_A_DIR = 2; /* default of num.recovery.threads.per.data.dir */
+constexpr int THREADS_A_DIR_MAX = 64;
+constexpr int PROGRESS_MS = 5000;
+constexpr int PROGRESS_POLL_MS = 20;
+constexpr int DELETE_MS = 1000; /* after this time, a start leaves deleted folders to the remover */
+#define DELETED_FOLDER "-delete"
 
 struct loading {
     struct replicas *rs;

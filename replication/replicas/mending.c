@@ -15,8 +15,8 @@
 #include "replication/replicas/scrubber.h"
 
 /* If no other replica takes over in this time, a doubted log answers as well as it can. */
-#define DOUBTED_MS 30000
-#define RECENT_MS  30000
+constexpr int DOUBTED_MS = 30000;
+constexpr int RECENT_MS = 30000;
 
 struct log *replica_log(struct replica *r)
 {

@@ -25,8 +25,8 @@
 #include "replication/replicas/replicas_internal.h"
 #include "replication/replicas/writer.h"
 
-#define FILE_NAME      "meta.properties"
-#define FILE_BYTES_MAX 65536
+#define FILE_NAME "meta.properties"
+constexpr int FILE_BYTES_MAX = 65536;
 #define JOURNAL        " journal="
 #define JOURNAL_ADVICE " (start the newer version, and stop it cleanly)"
 

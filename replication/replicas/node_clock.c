@@ -5,7 +5,8 @@
 
 #include "proto/base/mutant.h"
 
-#define WALL_MS_MAX (INT64_MAX / 4) /* sums and differences of smaller times cannot overflow */
+constexpr int64_t WALL_MS_MAX =
+    INT64_MAX / 4; /* sums and differences of smaller times cannot overflow */
 
 void node_clock_hear(struct node_clock *c, struct clock_vote vote, int64_t now_ms, int64_t wall_ms)
 {

@@ -11,7 +11,7 @@
 #include "replication/replicas/replicas_internal.h"
 #include "replication/replicas/writer.h"
 
-#define STOP_MS 2000
+constexpr int STOP_MS = 2000;
 
 struct removal {
     struct log_dir *dir;

@@ -21,10 +21,10 @@
 #include "replication/replicas/shelf.h"
 #include "replication/replicas/writer.h"
 
-#define REPLICAS_CACHED 32 /* so few stay in the processor's cache */
+constexpr int REPLICAS_CACHED = 32; /* so few stay in the processor's cache */
 
-#define OPEN_FILES_MIN      64
-#define OPEN_FILES_FALLBACK 512
+constexpr int OPEN_FILES_MIN = 64;
+constexpr int OPEN_FILES_FALLBACK = 512;
 
 /* --- What the pure logic asks for --- */
 

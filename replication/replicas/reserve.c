@@ -16,11 +16,12 @@
 #include "replication/replicas/replicas_internal.h"
 
 #define FILE_NAME ".millrace-reserve"
-#define ROOM      2 /* this many times the reserve must be free before appends are accepted again */
+constexpr int ROOM =
+    2; /* this many times the reserve must be free before appends are accepted again */
 /* A start sees more free space than there is: the metadata log has not allocated its files yet. */
-#define ROOM_AT_START 3
+constexpr int ROOM_AT_START = 3;
 /* With less than this part of the reserve free, the metadata's database may not be made. */
-#define FULL_AT_START 16
+constexpr int FULL_AT_START = 16;
 
 static void file_path(const char *dir, char path[FS_PATH_MAX])
 {

@@ -16,11 +16,11 @@
 #include "replication/replicas/mending.h"
 #include "replication/replicas/replicas_internal.h"
 
-#define LOOK_MS 1000 /* pause between two searches for segments that are due */
+constexpr int LOOK_MS = 1000; /* pause between two searches for segments that are due */
 /* After a search that finds nothing, one search is skipped for every LOOK_REPLICAS replicas. */
-#define LOOK_REPLICAS 200
-#define SLICE_MS      20  /* longest pause before `stopping` is checked again */
-#define URGENT_MS     200 /* pause between two steps of a repair */
+constexpr int LOOK_REPLICAS = 200;
+constexpr int SLICE_MS = 20;   /* longest pause before `stopping` is checked again */
+constexpr int URGENT_MS = 200; /* pause between two steps of a repair */
 
 struct scrubber {
     struct replicas *replicas; /* constant */

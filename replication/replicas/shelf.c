@@ -17,8 +17,8 @@
 #include "replication/replicas/remover.h"
 #include "replication/replicas/shelf_note.h"
 
-#define THREADS_A_DIR 8    /* a file system combines syncs that come at the same time */
-#define WAIT_MS       2000 /* for one log, which takes several syncs */
+constexpr int THREADS_A_DIR = 8; /* a file system combines syncs that come at the same time */
+constexpr int WAIT_MS = 2000;    /* for one log, which takes several syncs */
 
 struct shelved {
     struct replica_key key;

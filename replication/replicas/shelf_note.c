@@ -10,7 +10,7 @@
 #include "proto/base/text_checksum.h"
 
 #define FILE_NAME "deleted"
-#define BYTES_MAX 1024
+constexpr int BYTES_MAX = 1024;
 
 int shelf_note_write(const struct fs *fs, const char *folder, const struct shelf_note *note)
 {

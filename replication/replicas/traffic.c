@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#define SPREAD 4 /* partitions N, N + 4, N + 8 … share a cache line */
+constexpr int SPREAD = 4; /* partitions N, N + 4, N + 8 … share a cache line */
 
 struct traffic {
     struct traffic_counts counts[SPREAD];

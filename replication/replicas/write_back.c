@@ -9,12 +9,13 @@
 #include "replication/partition/partition_internal.h"
 #include "replication/replicas/replicas_internal.h"
 
-#define TINY_BYTES   (8 << 10) /* a quiet partition need not wait for those with much to copy */
-#define LOOK_US      250
-#define SMALL_BYTES  (64 << 10) /* so much is not worth an operation before the flush */
-#define CACHED_BYTES (1 << 20)
-#define CACHED_MS    10000      /* Linux waits 30 s, and then writes all files together */
-#define TURN_BYTES   (16 << 20) /* then the next replica has its turn */
+constexpr int TINY_BYTES =
+    8 << 10; /* a quiet partition need not wait for those with much to copy */
+constexpr int LOOK_US = 250;
+constexpr int SMALL_BYTES = 64 << 10; /* so much is not worth an operation before the flush */
+constexpr int CACHED_BYTES = 1 << 20;
+constexpr int CACHED_MS = 10000;     /* Linux waits 30 s, and then writes all files together */
+constexpr int TURN_BYTES = 16 << 20; /* then the next replica has its turn */
 
 struct unwritten {
     struct segment *first; /* NULL: none */

@@ -13,12 +13,12 @@
 #include "replication/log/log_journal.h"
 #include "replication/replicas/replicas_internal.h"
 
-#define DISK_SHARE 16   /* the journal takes at most this part of the free space */
-#define UNITS_MIN  256  /* a smaller one is not begun */
-#define RETRY_MS   1000 /* after a drain that met a shortage */
-#define FILE_SYNCS 5    /* of a flush with new files (log_sync.c) */
-#define ERASE_MS   5    /* the shortest pause between two writes of zeros */
-#define IDLE_MS    3600000
+constexpr int DISK_SHARE = 16; /* the journal takes at most this part of the free space */
+constexpr int UNITS_MIN = 256; /* a smaller one is not begun */
+constexpr int RETRY_MS = 1000; /* after a drain that met a shortage */
+constexpr int FILE_SYNCS = 5;  /* of a flush with new files (log_sync.c) */
+constexpr int ERASE_MS = 5;    /* the shortest pause between two writes of zeros */
+constexpr int IDLE_MS = 3600000;
 
 struct taken {
     struct replica_entry *entry; /* with a reference */

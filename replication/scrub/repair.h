@@ -16,7 +16,7 @@
 #include "proto/base/buffer.h"
 #include "replication/log/segments/segment.h"
 
-#define REPAIR_BYTES (1024 * 1024) /* size of one request to the leader */
+constexpr int REPAIR_BYTES = 1024 * 1024; /* size of one request to the leader */
 
 /* It is hopeless if the leader's records do not fit. */
 enum repair_stage { REPAIR_NONE, REPAIR_PENDING, REPAIR_HOPELESS };

@@ -8,9 +8,9 @@
 #include "proto/base/ids.h"
 #include "replication/log/recovery/index_audit.h"
 
-#define CHUNK_SIZE    (256 * 1024)
-#define RETRY_SOON_MS 1000 /* a new leader may not be ready yet */
-#define RETRY_MS      10000
+constexpr int CHUNK_SIZE = 256 * 1024;
+constexpr int RETRY_SOON_MS = 1000; /* a new leader may not be ready yet */
+constexpr int RETRY_MS = 10000;
 
 bool scrub_may_leave(const struct scrub_view *view)
 {

@@ -9,7 +9,7 @@
 #include "proto/base/logging.h"
 #include "replication/tier/job_internal.h"
 
-#define KNOWN_MAX 4096
+constexpr int KNOWN_MAX = 4096;
 
 struct found {
     VEC(struct tier_entry) objects; /* the lowest ones */

@@ -13,15 +13,15 @@
 #include "replication/log/files/partition_metadata.h"
 #include "replication/log/log.h"
 
-#define MEMORY_BYTES_MAX (16 << 20)
-#define LOADS_AHEAD_MAX  32
-#define RETRY_MS         500
-#define AWAITED_MS       1000 /* a reader has this long to come for its chunk */
-#define IDLE_MS          300000
-#define TELL_MS          10000 /* between two log lines about failed loads */
-#define BLOCK_BYTES      (256 << 10)
-#define DISK_SHARE       10
-#define NAME_SIZE        24 /* of a file in the folder, with its slash */
+constexpr int MEMORY_BYTES_MAX = 16 << 20;
+constexpr int LOADS_AHEAD_MAX = 32;
+constexpr int RETRY_MS = 500;
+constexpr int AWAITED_MS = 1000; /* a reader has this long to come for its chunk */
+constexpr int IDLE_MS = 300000;
+constexpr int TELL_MS = 10000; /* between two log lines about failed loads */
+constexpr int BLOCK_BYTES = 256 << 10;
+constexpr int DISK_SHARE = 10;
+constexpr int NAME_SIZE = 24; /* of a file in the folder, with its slash */
 
 /* Compared as bytes, so it has no padding. */
 struct item_key {

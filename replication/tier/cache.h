@@ -12,7 +12,7 @@
 #include "replication/log/files/fs.h"
 #include "replication/tier/footer.h"
 
-#define TIER_MARK_BYTES (32 << 10)
+constexpr int TIER_MARK_BYTES = 32 << 10;
 
 struct tier_cache;
 

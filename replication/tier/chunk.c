@@ -7,7 +7,7 @@
 #include "proto/base/logging.h"
 #include "replication/log/log_parts.h"
 
-#define BLOCK_BYTES (256 << 10)
+constexpr int BLOCK_BYTES = 256 << 10;
 
 struct opened {
     const struct fs *fs;

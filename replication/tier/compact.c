@@ -9,12 +9,12 @@
 #include "replication/partition/partition_tier.h"
 #include "replication/tier/round.h"
 
-#define MAP_LOAD     0.9
-#define MAP_FULL     1
-#define FAILURES_MAX 5 /* of steps in a row; then another partition gets the memory */
-#define RETRY_MS     500
-#define GIVEN_UP_MS  60000
-#define DAMAGED_MS   3600000 /* each try downloads the dirty range */
+constexpr double MAP_LOAD = 0.9;
+constexpr int MAP_FULL = 1;
+constexpr int FAILURES_MAX = 5; /* of steps in a row; then another partition gets the memory */
+constexpr int RETRY_MS = 500;
+constexpr int GIVEN_UP_MS = 60000;
+constexpr int DAMAGED_MS = 3600000; /* each try downloads the dirty range */
 
 /* --- Reading objects --- */
 

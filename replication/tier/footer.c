@@ -4,9 +4,9 @@
 #include "proto/base/crc32c.h"
 #include "proto/wire.h"
 
-#define HEADER_SIZE  5
-#define CHUNK_SIZE   28
-#define ABORTED_SIZE 24
+constexpr int HEADER_SIZE = 5;
+constexpr int CHUNK_SIZE = 28;
+constexpr int ABORTED_SIZE = 24;
 
 int64_t footer_builder_end(const struct footer_builder *b)
 {

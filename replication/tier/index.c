@@ -7,7 +7,7 @@
 
 #include "proto/base/crc32c.h"
 
-#define KEY_FIELDS    9
+constexpr int KEY_FIELDS = 9;
 #define COMPACTED_END ".compacted.log"
 
 /* --- Keys --- */

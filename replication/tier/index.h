@@ -14,7 +14,7 @@
 #include "replication/partition/tier_head.h"
 #include "replication/tier/store.h"
 
-#define TIER_PREFIX_SIZE 66
+constexpr int TIER_PREFIX_SIZE = 66;
 
 /* Where a partition's objects are: PREFIX TOPIC-ID / PARTITION / */
 struct tier_place {

@@ -6,9 +6,9 @@
 #include "replication/partition/partition_tier.h"
 #include "replication/tier/job_internal.h"
 
-#define AWAIT_MS     3000 /* for a commit to reach the partition */
-#define RETRY_MS     250
-#define RETRY_MS_MAX 30000
+constexpr int AWAIT_MS = 3000; /* for a commit to reach the partition */
+constexpr int RETRY_MS = 250;
+constexpr int RETRY_MS_MAX = 30000;
 
 /* --- Choosing --- */
 

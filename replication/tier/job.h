@@ -61,7 +61,7 @@ struct tier_options {
     struct tier_cleaner cleaner;
 };
 
-#define TIER_UPLOADS_MAX 4
+constexpr int TIER_UPLOADS_MAX = 4;
 
 /* What is deleted once it has been unreachable for delete_delay_ms. */
 struct tier_floor {

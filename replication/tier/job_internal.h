@@ -58,7 +58,7 @@ bool upload_is_due(struct tier_work *work, struct partition *p, const struct tie
 [[nodiscard]] int upload_run(struct job *job);
 
 /* read_back.c */
-#define READ_BACK_OBJECTS 8
+constexpr int READ_BACK_OBJECTS = 8;
 struct read_back_check {
     struct tier_entry objects[READ_BACK_OBJECTS];
     int count;         /* becomes the number of those before the first bad one */

@@ -6,7 +6,7 @@
 
 #include "replication/disk/disk.h"
 
-#define BLOCK_BYTES (256 << 10)
+constexpr int BLOCK_BYTES = 256 << 10;
 
 void object_deinit(struct object *o)
 {

@@ -4,7 +4,7 @@
 #include "replication/tier/footer.h"
 #include "replication/tier/job_internal.h"
 
-#define RANGES_MAX 32 /* segments in one object; each is an open file */
+constexpr int RANGES_MAX = 32; /* segments in one object; each is an open file */
 
 struct object {
     struct footer_builder builder;

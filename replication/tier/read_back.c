@@ -35,9 +35,9 @@
 #include "replication/tier/footer.h"
 #include "replication/tier/job_internal.h"
 
-#define CHUNKS_MAX   4 /* in memory */
-#define RETRY_MS     250
-#define RETRY_MS_MAX 30000
+constexpr int CHUNKS_MAX = 4; /* in memory */
+constexpr int RETRY_MS = 250;
+constexpr int RETRY_MS_MAX = 30000;
 
 /* --- Objects --- */
 

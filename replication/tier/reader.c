@@ -8,8 +8,8 @@
 #include "replication/partition/partition_tier.h"
 #include "replication/tier/chunk.h"
 
-#define AHEAD_FIRST 4 /* chunks. Each doubling costs a reader one wait for the store */
-#define STREAK_MAX  2
+constexpr int AHEAD_FIRST = 4; /* chunks. Each doubling costs a reader one wait for the store */
+constexpr int STREAK_MAX = 2;
 
 /* One partition's records in the store. */
 struct view {

@@ -9,9 +9,9 @@
 #include "proto/wire.h"
 #include "replication/tier/job_internal.h"
 
-#define FORMAT  "1"
-#define FIELDS  8
-#define AT_ONCE 96 /* lists that are asked for together */
+#define FORMAT "1"
+constexpr int FIELDS = 8;
+constexpr int AT_ONCE = 96; /* lists that are asked for together */
 
 int64_t restore_points_owner(struct slice store_id)
 {

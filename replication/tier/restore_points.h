@@ -52,7 +52,7 @@ struct piece {
     enum piece_kind kind;
 };
 
-#define PIECE_SIZE 69
+constexpr int PIECE_SIZE = 69;
 
 /* Tells apart clusters that have one cluster.id. */
 int64_t restore_points_owner(struct slice store_id);

@@ -9,8 +9,8 @@
 #include "proto/base/mutant.h"
 #include "replication/tier/round.h"
 
-#define WRITE_BYTES     (256 << 10)
-#define RETENTION_PARTS 8
+constexpr int WRITE_BYTES = 256 << 10;
+constexpr int RETENTION_PARTS = 8;
 
 /* The objects that become one. */
 struct group {

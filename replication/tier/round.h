@@ -13,8 +13,9 @@
 #include "replication/tier/footer.h"
 #include "replication/tier/job_internal.h"
 
-#define ROUND_STEP_OBJECTS 4 /* a step reads as many bytes as this many full objects have */
-#define ROUND_STEP_GETS    256
+constexpr int ROUND_STEP_OBJECTS =
+    4; /* a step reads as many bytes as this many full objects have */
+constexpr int ROUND_STEP_GETS = 256;
 
 struct tier_round {
     int64_t life;

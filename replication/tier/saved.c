@@ -16,9 +16,9 @@
 #include "replication/partition/partition_tier.h"
 #include "replication/tier/job_internal.h"
 
-#define ENDING      ".head"
-#define HEADER_SIZE 5
-#define OWN_EPOCHS  5000 /* half of what a restore adds to each leader epoch */
+#define ENDING ".head"
+constexpr int HEADER_SIZE = 5;
+constexpr int OWN_EPOCHS = 5000; /* half of what a restore adds to each leader epoch */
 
 static void saved_key(const struct job *job, const struct tier_entry *saved,
                       char key[STORE_KEY_SIZE])

@@ -16,9 +16,9 @@
 #include "proto/base/list.h"
 #include "proto/base/vec.h"
 
-#define STORE_KEY_SIZE    256 /* with the final NUL */
-#define STORE_REASON_SIZE 256
-#define STORE_LIST_MAX    1000 /* keys of one list, and of one delete */
+constexpr int STORE_KEY_SIZE = 256; /* with the final NUL */
+constexpr int STORE_REASON_SIZE = 256;
+constexpr int STORE_LIST_MAX = 1000; /* keys of one list, and of one delete */
 
 /* A piece of an object: bytes in memory or, if `bytes` is NULL, a range of an open file. */
 struct store_part {

@@ -8,10 +8,10 @@
 #include "replication/partition/partition_tier.h"
 #include "replication/tier/job_internal.h"
 
-#define PIECE_BYTES      (16 << 20)
-#define BEHIND_BYTES_MIN (1 << 20)
-#define AGAIN_SHARE      4 /* records go again if the tails that they keep are so much larger */
-#define BLOCK_BYTES      (256 << 10)
+constexpr int PIECE_BYTES = 16 << 20;
+constexpr int BEHIND_BYTES_MIN = 1 << 20;
+constexpr int AGAIN_SHARE = 4; /* records go again if the tails that they keep are so much larger */
+constexpr int BLOCK_BYTES = 256 << 10;
 
 /* When a tail was made. */
 struct since {

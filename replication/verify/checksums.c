@@ -10,10 +10,12 @@
 #include "replication/verify/newest.h"
 #include "replication/verify/walk.h"
 
-#define STEP_BYTES   (4 << 20) /* of whole batches; equal replicas reach the same offset by it */
-#define STEP_US      1000000
-#define FORGET_MS    30000      /* after the last question */
-#define GROWTH_BYTES (64 << 20) /* compaction goes on when a log has doubled, and this much more */
+constexpr int STEP_BYTES =
+    4 << 20; /* of whole batches; equal replicas reach the same offset by it */
+constexpr int STEP_US = 1000000;
+constexpr int FORGET_MS = 30000; /* after the last question */
+constexpr int GROWTH_BYTES =
+    64 << 20; /* compaction goes on when a log has doubled, and this much more */
 
 /* The comparison of a compacted log. */
 struct job {

@@ -16,8 +16,8 @@
 
 #include "proto/messages.h"
 
-#define CHECKSUMS_JOBS_MAX  3          /* comparisons of compacted logs at a time */
-#define CHECKSUMS_JOB_BYTES (32 << 20) /* memory for the keys of each */
+constexpr int CHECKSUMS_JOBS_MAX = 3;         /* comparisons of compacted logs at a time */
+constexpr int CHECKSUMS_JOB_BYTES = 32 << 20; /* memory for the keys of each */
 
 struct checksums;
 struct replicas;

@@ -2,9 +2,9 @@
  * counted(). The arguments are the commits in an entry, and the step between their partitions. */
 #include "tests/unit/coord/database/database_fixture.h"
 
-#define GROUPS      640
-#define PARTITIONS  10
-#define COMMITS_MAX 64
+constexpr int GROUPS = 640;
+constexpr int PARTITIONS = 10;
+constexpr int COMMITS_MAX = 64;
 
 static void commit_encode(struct node *n, int group, int step, struct buffer *out)
 {

@@ -21,11 +21,11 @@
 #include <time.h>
 #include <unistd.h>
 
-#define CONNECTIONS 32 /* per port */
-#define PORTS_MAX   8
-#define QUEUE       65536 /* requests of one connection that wait for an answer */
-#define IN_BYTES    65536
-#define GRACE_US    10000000
+constexpr int CONNECTIONS = 32; /* per port */
+constexpr int PORTS_MAX = 8;
+constexpr int QUEUE = 65536; /* requests of one connection that wait for an answer */
+constexpr int IN_BYTES = 65536;
+constexpr int GRACE_US = 10000000;
 
 struct connection {
     int fd;

@@ -30,7 +30,7 @@
 
 #include "tests/bench/steps.h"
 
-#define JOURNAL_BYTES (64 << 20)
+constexpr int JOURNAL_BYTES = 64 << 20;
 
 static char piece[256 << 10]; /* received and passed on at a time; it fits the processor's cache */
 

@@ -11,8 +11,8 @@
 
 #include "tests/bench/steps.h"
 
-#define WAIT_MS   60000
-#define BATCH_MAX 1000
+constexpr int WAIT_MS = 60000;
+constexpr int BATCH_MAX = 1000;
 
 static rd_kafka_t *producer;
 static rd_kafka_topic_t *topic;

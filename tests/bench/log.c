@@ -22,11 +22,11 @@
 #include "replication/log/log_internal.h"
 #include "replication/replicas/replicas.h"
 
-#define MIB           (1024 * 1024)
-#define ROUNDS        5
-#define LOOKUPS       20000
-#define KEYS          100000
-#define SEGMENT_BYTES (4 * MIB)
+constexpr int MIB = 1024 * 1024;
+constexpr int ROUNDS = 5;
+constexpr int LOOKUPS = 20000;
+constexpr int KEYS = 100000;
+constexpr int SEGMENT_BYTES = 4 * MIB;
 
 static void log_remove(struct log *log)
 {

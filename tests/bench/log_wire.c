@@ -23,12 +23,12 @@
 #include "proto/messages.h"
 #include "proto/records.h"
 
-#define PRODUCE_VERSION 7
-#define FETCH_VERSION   11
-#define PIECE           (1024 * 1024)
-#define IN_FLIGHT       32
-#define RETRY_US        2000
-#define ROUNDS          3
+constexpr int PRODUCE_VERSION = 7;
+constexpr int FETCH_VERSION = 11;
+constexpr int PIECE = 1024 * 1024;
+constexpr int IN_FLIGHT = 32;
+constexpr int RETRY_US = 2000;
+constexpr int ROUNDS = 3;
 
 static int connect_to(int port)
 {

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <time.h>
 
-#define NS_PER_S 1000000000
+constexpr int NS_PER_S = 1000000000;
 
 struct run {
     const struct system *system;

@@ -15,7 +15,7 @@
 
 #include <stdint.h>
 
-#define RECORD_BYTES 1024
+constexpr int RECORD_BYTES = 1024;
 
 struct load {
     const char *addresses;

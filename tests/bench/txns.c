@@ -33,20 +33,20 @@
 
 #include "proto/base/crc32c.h"
 
-#define PRODUCERS_MAX 1000
-#define STEPS_MAX     4
-#define LINE_BYTES    8192
-#define ANSWER_BYTES  4096
-#define RETRY_US      20000
-#define WARM_US       1000000
-#define TIMEOUT_US    30000000
+constexpr int PRODUCERS_MAX = 1000;
+constexpr int STEPS_MAX = 4;
+constexpr int LINE_BYTES = 8192;
+constexpr int ANSWER_BYTES = 4096;
+constexpr int RETRY_US = 20000;
+constexpr int WARM_US = 1000000;
+constexpr int TIMEOUT_US = 30000000;
 
 /* Offsets in a batch, relative to the producer id: */
-#define TO_SIZE     (-35)
-#define TO_CRC      (-26)
-#define TO_CHECKED  (-22)
-#define TO_SEQUENCE 10
-#define UNCHECKED   9 /* bytes that the batch length counts and the CRC does not cover */
+constexpr int TO_SIZE = -35;
+constexpr int TO_CRC = -26;
+constexpr int TO_CHECKED = -22;
+constexpr int TO_SEQUENCE = 10;
+constexpr int UNCHECKED = 9; /* bytes that the batch length counts and the CRC does not cover */
 
 struct step {
     char kind;

@@ -18,8 +18,8 @@
 #include "tests/fuzz/fuzz.h"
 #include "tests/sim/disk.h"
 
-#define DIR    "d"
-#define NOW_MS 1700000000000
+#define DIR "d"
+constexpr int64_t NOW_MS = 1700000000000;
 
 enum kind { OFFSETS, TIMES, TXNS, EPOCHS, PRODUCERS, CHECKPOINT, METADATA, LOG, KINDS };
 

@@ -6,7 +6,7 @@
 #include "replication/queues/state_partition.h"
 #include "tests/fuzz/kinds.h"
 
-#define ALWAYS_DUE (-((int64_t)1 << 40)) /* as tail_bytes: each state needs a snapshot */
+constexpr int64_t ALWAYS_DUE = -((int64_t)1 << 40); /* as tail_bytes: each state needs a snapshot */
 
 static struct slice take(struct slice *rest)
 {

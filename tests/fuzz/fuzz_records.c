@@ -12,8 +12,8 @@
 #include "proto/wire.h"
 #include "tests/fuzz/fuzz.h"
 
-#define BODY_BYTES_MAX (1u << 20)
-#define NOW_MS         1700000000000
+constexpr unsigned BODY_BYTES_MAX = 1u << 20;
+constexpr int64_t NOW_MS = 1700000000000;
 
 enum flags { FLAG_REPAIR = 1, FLAG_COMPACTED = 2, FLAG_LOG_APPEND = 4, FLAG_CODEC = 8 };
 

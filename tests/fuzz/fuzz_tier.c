@@ -8,7 +8,7 @@
 #include "replication/tier/restore_points.h"
 #include "tests/fuzz/kinds.h"
 
-#define END_OFFSET 12 /* of every object with a footer; each offset has one byte */
+constexpr int END_OFFSET = 12; /* of every object with a footer; each offset has one byte */
 
 static const struct tier_place PLACE = {.prefix = "c/"};
 

@@ -23,11 +23,11 @@
 #include "replication/log/log_internal.h"
 #include "replication/replicas/replicas.h"
 
-#define BATCHES         400
-#define PRODUCERS       6
-#define SEGMENT_BYTES   (48 * 1024)
-#define INFLATED_MAX    (64 * 1024 * 1024)
-#define START_TIMESTAMP INT64_C(1700000000000)
+constexpr int BATCHES = 400;
+constexpr int PRODUCERS = 6;
+constexpr int SEGMENT_BYTES = 48 * 1024;
+constexpr int INFLATED_MAX = 64 * 1024 * 1024;
+constexpr int64_t START_TIMESTAMP = INT64_C(1700000000000);
 
 static struct replicas *open_folder(const char *folder)
 {

@@ -14,10 +14,10 @@
 #include "replication/log/log_internal.h"
 #include "replication/replicas/replicas.h"
 
-#define PARTITIONS      20000
-#define DESCRIPTORS     4096
-#define READS_HELD      500
-#define START_TIMESTAMP INT64_C(1700000000000)
+constexpr int PARTITIONS = 20000;
+constexpr int DESCRIPTORS = 4096;
+constexpr int READS_HELD = 500;
+constexpr int64_t START_TIMESTAMP = INT64_C(1700000000000);
 
 static const struct uuid topic_id = {{9}};
 static char folder[64];

@@ -10,8 +10,8 @@
 
 #include "fill.h"
 
-#define MESSAGES_PER_VERSION 25
-#define PRIVATE_KEY_MIN      20000
+constexpr int MESSAGES_PER_VERSION = 25;
+constexpr int PRIVATE_KEY_MIN = 20000;
 
 static void vector_write(const struct api_info *api, bool is_request, int16_t version,
                          uint64_t seed)

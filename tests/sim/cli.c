@@ -38,7 +38,7 @@ static void print_failed(uint64_t seed, const char *failure)
 
 /* A seed also fails if the real code aborts or crashes, or if it uses this many seconds of CPU
  * time. */
-#define SEED_S 60
+constexpr int SEED_S = 60;
 
 static void aborted(int signal_number)
 {

@@ -5,7 +5,7 @@
 
 #include "tests/sim/journal.h"
 
-#define COUNTERS_MAX 48
+constexpr int COUNTERS_MAX = 48;
 
 struct simulation {
     /* The names of the counters. A run of 100 seeds or more fails if a counter stays 0, because it

@@ -5,8 +5,8 @@
 #include "proto/records.h"
 #include "tests/sim/sim.h"
 
-#define RETRY_MS 300
-#define AGAIN_MS 20
+constexpr int RETRY_MS = 300;
+constexpr int AGAIN_MS = 20;
 
 static int any_node(struct sim *s)
 {

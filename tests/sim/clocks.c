@@ -9,8 +9,8 @@
 
 #include "tests/sim/node.h"
 
-#define HOUR_MS  (INT64_C(3600) * 1000)
-#define YEARS_MS (10 * 365 * 24 * HOUR_MS)
+constexpr int64_t HOUR_MS = INT64_C(3600) * 1000;
+constexpr int64_t YEARS_MS = 10 * 365 * 24 * HOUR_MS;
 
 int64_t node_wall_ms(const struct sim *s, int n)
 {

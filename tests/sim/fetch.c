@@ -1,11 +1,11 @@
 /* Replication: the followers' fetch requests and the leaders' responses. */
 #include "tests/sim/node.h"
 
-#define FETCH_BYTES 2048
+constexpr int FETCH_BYTES = 2048;
 #define FETCH_BYTES_HEALING                                                                        \
     (8 * FETCH_BYTES) /* lets a lagging follower catch up with fast producers */
-#define FETCH_TIMEOUT_MS 150
-#define PAUSE_MS         40
+constexpr int FETCH_TIMEOUT_MS = 150;
+constexpr int PAUSE_MS = 40;
 
 void fetch_send(struct sim *s, struct replica *r)
 {

@@ -14,13 +14,13 @@
 #include "tests/sim/cli.h"
 #include "tests/sim/node.h"
 
-#define COPY_MS     600 /* the node is restarted once, and its disk is copied meanwhile */
-#define LOAD_MS     1700
-#define GAP_MS      400  /* between two returns */
-#define PATIENCE_MS 1500 /* for an election */
-#define KINDS_MAX   26
-#define PATH_SIZE   128
-#define NEVER       INT64_MAX
+constexpr int COPY_MS = 600; /* the node is restarted once, and its disk is copied meanwhile */
+constexpr int LOAD_MS = 1700;
+constexpr int GAP_MS = 400;       /* between two returns */
+constexpr int PATIENCE_MS = 1500; /* for an election */
+constexpr int KINDS_MAX = 26;
+constexpr int PATH_SIZE = 128;
+constexpr int64_t NEVER = INT64_MAX;
 
 enum damage { REMOVED, EMPTIED, CUT_SHORT, FLIPPED, OLDER, DAMAGES };
 enum phase { FIRST_LOAD, COPYING, LOAD, STOPPING, FIRST_BACK, SECOND_BACK };

@@ -14,7 +14,7 @@
 #include "replication/replicas/writer.h"
 #include "replication/scrub/scrub.h"
 
-#define OPEN_FILES_MAX 1000
+constexpr int OPEN_FILES_MAX = 1000;
 
 struct folder {
     struct replicas *replicas;

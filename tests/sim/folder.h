@@ -12,8 +12,8 @@
 
 struct folder;
 
-#define FOLDER_PATH         "data"
-#define FOLDER_JOURNAL_UNIT 64
+#define FOLDER_PATH "data"
+constexpr int FOLDER_JOURNAL_UNIT = 64;
 
 /* Call this before each run. */
 void folder_init(void);

@@ -3,8 +3,8 @@
 #include "coord/groups/classic/group_classic.h"
 #include "tests/sim/node.h"
 
-#define RETRY_MS     300
-#define RETENTION_MS (INT64_C(7) * 24 * 3600 * 1000) /* offsets.retention.minutes */
+constexpr int RETRY_MS = 300;
+constexpr int64_t RETENTION_MS = INT64_C(7) * 24 * 3600 * 1000; /* offsets.retention.minutes */
 
 static int any_node(struct sim *s)
 {

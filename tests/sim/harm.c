@@ -12,8 +12,8 @@
 #include "replication/log/log.h"
 #include "tests/sim/folder.h"
 
-#define TEXT_BYTES_MAX  (1 << 16)
-#define ZEROS_MAX       600
+constexpr int TEXT_BYTES_MAX = 1 << 16;
+constexpr int ZEROS_MAX = 600;
 #define RECOVERY_POINTS "recovery-point-offset-checkpoint"
 
 /* The place of a batch that was synced. */

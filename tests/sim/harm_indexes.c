@@ -8,7 +8,7 @@
 #include "replication/log/log_internal.h"
 #include "tests/sim/folder.h"
 
-#define TEXT_BYTES_MAX 256
+constexpr int TEXT_BYTES_MAX = 256;
 
 struct victim {
     const struct fs *fs;

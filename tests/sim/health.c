@@ -9,10 +9,10 @@
 #include "tests/sim/cli.h"
 #include "tests/sim/sim.h"
 
-#define HARM_FROM_MS  3000
-#define HARM_UNTIL_MS 13000
-#define GAP_MS_MAX    5000
-#define SLOW_SYNC_MS  400
+constexpr int HARM_FROM_MS = 3000;
+constexpr int HARM_UNTIL_MS = 13000;
+constexpr int GAP_MS_MAX = 5000;
+constexpr int SLOW_SYNC_MS = 400;
 
 enum sickness {
     HANGS,

@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#define LINES     40
-#define LINE_SIZE 200
+constexpr int LINES = 40;
+constexpr int LINE_SIZE = 200;
 
 bool trace_enabled;
 

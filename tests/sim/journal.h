@@ -4,7 +4,7 @@
 #include <stdarg.h>
 #include <stdint.h>
 
-#define FAILURE_SIZE 300
+constexpr int FAILURE_SIZE = 300;
 
 /* If set, every line is also printed at once. */
 extern bool trace_enabled;

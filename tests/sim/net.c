@@ -4,7 +4,8 @@
 
 #include "tests/sim/sim.h"
 
-#define SLOW_MS 120 /* a slow node's maximum extra delay, for each message and each flush */
+constexpr int SLOW_MS =
+    120; /* a slow node's maximum extra delay, for each message and each flush */
 
 struct message *message_new(enum message_kind kind, int from, int to)
 {

@@ -11,7 +11,7 @@
 
 /* --- Start and stop --- */
 
-#define CHECKPOINT_MS 250
+constexpr int CHECKPOINT_MS = 250;
 
 uint64_t node_connection(const struct sim *s, int n)
 {

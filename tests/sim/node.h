@@ -14,7 +14,8 @@
 #include "replication/partition/sender.h"
 #include "tests/sim/sim.h"
 
-#define WALL_MS (INT64_C(20000) * 24 * 3600 * 1000) /* the wall clock when the simulation begins */
+constexpr int64_t WALL_MS =
+    INT64_C(20000) * 24 * 3600 * 1000; /* the wall clock when the simulation begins */
 
 /* clocks.c */
 int64_t node_wall_ms(const struct sim *s, int n);

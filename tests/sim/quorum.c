@@ -10,8 +10,8 @@
 #include "coord/image/topic_config.h"
 #include "tests/sim/sim.h"
 
-#define CONTROLLER_STREAM 90 /* node id of the controller's own batches */
-#define OPERATOR_STREAM   91
+constexpr int CONTROLLER_STREAM = 90; /* node id of the controller's own batches */
+constexpr int OPERATOR_STREAM = 91;
 
 static struct uuid incarnation_of(int64_t node, int64_t incarnation)
 {

@@ -10,10 +10,10 @@
 #include "tests/sim/node.h"
 #include "tests/sim/sessions.h"
 
-#define RETRY_MS    100  /* between two attempts to open a log */
-#define RESTART_MS  500  /* uptime after which a node with an offline replica is restarted */
-#define PUT_BACK_MS 2000 /* lost data is restored this long after the faults end */
-#define DAY_MS      (INT64_C(24) * 3600 * 1000)
+constexpr int RETRY_MS = 100;   /* between two attempts to open a log */
+constexpr int RESTART_MS = 500; /* uptime after which a node with an offline replica is restarted */
+constexpr int PUT_BACK_MS = 2000; /* lost data is restored this long after the faults end */
+constexpr int64_t DAY_MS = INT64_C(24) * 3600 * 1000;
 
 static void propose(struct sim *s, int n, const struct isr_proposal *isr)
 {

@@ -4,7 +4,7 @@
 #include "coord/image/offline.h"
 #include "tests/sim/node.h"
 
-#define REPORT_MS 300 /* between two reports of the same replica */
+constexpr int REPORT_MS = 300; /* between two reports of the same replica */
 
 static const struct image_partition *wired_partition(const struct node *node, int index)
 {

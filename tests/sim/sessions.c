@@ -8,11 +8,11 @@
 #include "replication/partition/fetcher.h"
 #include "tests/sim/node.h"
 
-#define BACKOFF_MS 10
-#define TIMEOUT_MS 150
-#define WAIT_MS    40
-#define WINDOW     3000
-#define REPEATS    16 /* one of so many answers of a stream comes again */
+constexpr int BACKOFF_MS = 10;
+constexpr int TIMEOUT_MS = 150;
+constexpr int WAIT_MS = 40;
+constexpr int WINDOW = 3000;
+constexpr int REPEATS = 16; /* one of so many answers of a stream comes again */
 
 /* The bytes of MSG_SESSION_FETCH. */
 struct session_request {

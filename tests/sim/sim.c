@@ -8,8 +8,8 @@
 
 #include "coord/image/best_log.h"
 
-#define HEALTHY_MS      700 /* the run ends once the cluster was healthy for this long */
-#define AFTER_FAULTS_MS 1200
+constexpr int HEALTHY_MS = 700; /* the run ends once the cluster was healthy for this long */
+constexpr int AFTER_FAULTS_MS = 1200;
 
 void fail(struct sim *s, const char *fmt, ...)
 {

@@ -29,23 +29,23 @@
 #include "tests/sim/journal.h"
 #include "tests/sim/txn/txn.h"
 
-#define NODES_MAX       4
-#define REPLICAS        3
-#define PARTITIONS_MAX  TXN_PARTITIONS_MAX
-#define PRODUCERS       3 /* at most; see producers_count() */
-#define WINDOW_MAX      4
-#define CONTROLLER      (-1)
-#define CLIENT          (-2)
-#define ENDPOINTS       (NODES_MAX + 2) /* index: endpoint + 2 */
-#define FAULTS_UNTIL_MS 15000
-#define END_MS          30000
-#define TOPIC           "t"
-#define GROUP           "g"
-#define LOOSE_ID        1000000000 /* timestamps of acks=1 records begin here */
-#define TXN_RECORD_ID   2000000000 /* the same for transactional records */
-#define MARKER_ID       3000000000 /* the same for markers */
-#define RESULTS_MAX     16
-#define LEADER_EPOCHS   8192
+constexpr int NODES_MAX = 4;
+constexpr int REPLICAS = 3;
+constexpr int PARTITIONS_MAX = TXN_PARTITIONS_MAX;
+constexpr int PRODUCERS = 3; /* at most; see producers_count() */
+constexpr int WINDOW_MAX = 4;
+constexpr int CONTROLLER = -1;
+constexpr int CLIENT = -2;
+constexpr int ENDPOINTS = NODES_MAX + 2; /* index: endpoint + 2 */
+constexpr int FAULTS_UNTIL_MS = 15000;
+constexpr int END_MS = 30000;
+#define TOPIC "t"
+#define GROUP "g"
+constexpr int LOOSE_ID = 1000000000;      /* timestamps of acks=1 records begin here */
+constexpr int TXN_RECORD_ID = 2000000000; /* the same for transactional records */
+constexpr int64_t MARKER_ID = 3000000000; /* the same for markers */
+constexpr int RESULTS_MAX = 16;
+constexpr int LEADER_EPOCHS = 8192;
 
 enum fault {
     FAULT_CRASH,        /* a node crashes between two events */

@@ -1,10 +1,10 @@
 /* Sends a node's commands to the metadata log in batches, and handles their results. */
 #include "tests/sim/node.h"
 
-#define BATCH_COMMANDS   8
-#define BATCHES_OUT      4
-#define BATCH_REPEAT_MS  250
-#define COMMAND_LIMIT_MS 1500
+constexpr int BATCH_COMMANDS = 8;
+constexpr int BATCHES_OUT = 4;
+constexpr int BATCH_REPEAT_MS = 250;
+constexpr int COMMAND_LIMIT_MS = 1500;
 
 struct queued *node_submit(struct sim *s, int n, enum command_kind kind, struct buffer *command)
 {

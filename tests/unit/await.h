@@ -5,7 +5,7 @@
 
 #include "proto/base/check.h"
 
-#define AWAIT_MS 60000
+constexpr int AWAIT_MS = 60000;
 
 /* Polls until the condition is true. After AWAIT_MS or more, the test ends and names the line. */
 #define AWAIT(condition)                                                                           \

@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#define TESTS_MAX 256
+constexpr int TESTS_MAX = 256;
 
 static struct CMUnitTest tests[TESTS_MAX];
 static size_t tests_count;

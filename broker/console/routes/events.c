@@ -2,8 +2,8 @@
 #include "broker/console/routes/routes.h"
 #include "proto/text/events_row.h"
 
-#define LIMIT_MAX 1000
-#define FOLLOW_MS 1000
+constexpr int LIMIT_MAX = 1000;
+constexpr int FOLLOW_MS = 1000;
 
 static void events_put(struct buffer *b, const char *key, const struct events_row *rows,
                        int32_t count)

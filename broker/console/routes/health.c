@@ -13,8 +13,8 @@
 #include "proto/base/vec.h"
 #include "proto/text/names.h"
 
-#define CLAUSES_MAX       2
-#define DISK_FULL_PERCENT 90
+constexpr int CLAUSES_MAX = 2;
+constexpr int DISK_FULL_PERCENT = 90;
 
 bool health_is_moving(const struct image_partition *p)
 {

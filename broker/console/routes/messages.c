@@ -7,12 +7,12 @@
 #include "proto/base/utf8.h"
 #include "proto/records.h"
 
-#define LIMIT_USUAL  50
-#define LIMIT_MAX    1000
-#define CUT_BYTES    65536
-#define FIELDS_BYTES 384 /* of a message in JSON, without its contents */
-#define SEARCH_MS    5000
-#define PIECE_MS     1000 /* a stream sends what it has found after this time */
+constexpr int LIMIT_USUAL = 50;
+constexpr int LIMIT_MAX = 1000;
+constexpr int CUT_BYTES = 65536;
+constexpr int FIELDS_BYTES = 384; /* of a message in JSON, without its contents */
+constexpr int SEARCH_MS = 5000;
+constexpr int PIECE_MS = 1000; /* a stream sends what it has found after this time */
 
 /* The JSON is a string, because it may be cut, and because JavaScript rounds large numbers. */
 static void decoded_put(struct buffer *b, const char *key, struct slice schema, struct slice json,

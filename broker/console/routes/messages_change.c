@@ -9,10 +9,10 @@
 #include "proto/partitioner.h"
 #include "proto/text/record_json.h"
 
-#define KEYS_BYTES_MAX  (64 << 20) /* the memory for the keys of a compacted topic */
-#define KEY_BYTES_MORE  64         /* what a key costs beside its bytes */
-#define KEYS_MS_MAX     30000
-#define BATCH_BYTES_MAX (512 << 10)
+constexpr int KEYS_BYTES_MAX = 64 << 20; /* the memory for the keys of a compacted topic */
+constexpr int KEY_BYTES_MORE = 64;       /* what a key costs beside its bytes */
+constexpr int KEYS_MS_MAX = 30000;
+constexpr int BATCH_BYTES_MAX = 512 << 10;
 
 /* --- Sending --- */
 

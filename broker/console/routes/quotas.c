@@ -4,7 +4,7 @@
 
 #include "broker/console/routes/routes.h"
 
-#define KEYS_MAX 8 /* more than there are kinds of entities, or of quotas */
+constexpr int KEYS_MAX = 8; /* more than there are kinds of entities, or of quotas */
 
 struct quota {
     const struct describe_client_quotas_entry *entry;

@@ -7,9 +7,9 @@
 #include "broker/console/routes/topic_search.h"
 #include "proto/base/clock.h"
 
-#define LETTERS_MAX 1000
-#define BATCH_BYTES (16 << 10) /* of several copies */
-#define SEARCH_MS   3000
+constexpr int LETTERS_MAX = 1000;
+constexpr int BATCH_BYTES = 16 << 10; /* of several copies */
+constexpr int SEARCH_MS = 3000;
 
 /* --- The records --- */
 

@@ -3,7 +3,7 @@
 
 #include "broker/console/call.h"
 
-#define SETTINGS_MAX 256
+constexpr int SETTINGS_MAX = 256;
 
 /* Returns the first of the body's settings, or NULL. There are at most SETTINGS_MAX. */
 const struct json *settings_given(struct call *c);

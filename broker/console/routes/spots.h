@@ -5,8 +5,8 @@
 #include "proto/records.h"
 #include "proto/text/position.h"
 
-#define OFFSET_LATEST   (-1)
-#define OFFSET_EARLIEST (-2)
+constexpr int OFFSET_LATEST = -1;
+constexpr int OFFSET_EARLIEST = -2;
 
 struct spot {
     const struct image_topic *topic;

@@ -6,9 +6,9 @@
 #include "broker/observe/inspect/schema_view.h"
 #include "proto/base/clock.h"
 
-#define PATIENCE_MS 8000
-#define TEXT_COPIES 4  /* the registry's answer, its string, and two of our answer */
-#define JSON_COPIES 32 /* a tree takes so many times the memory of its text */
+constexpr int PATIENCE_MS = 8000;
+constexpr int TEXT_COPIES = 4;  /* the registry's answer, its string, and two of our answer */
+constexpr int JSON_COPIES = 32; /* a tree takes so many times the memory of its text */
 
 static enum schema_home home_of(const struct call *c)
 {

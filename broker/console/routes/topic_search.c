@@ -6,12 +6,12 @@
 #include "broker/observe/inspect/filter.h"
 #include "proto/base/clock.h"
 
-#define BYTES_MAX   ((int64_t)2 << 30)
-#define ROUND_MS    10000 /* a round may have to wait for those of other searches */
-#define PATIENCE_MS 15000 /* the longest wait for a new leader */
-#define PAUSE_MS    250
-#define ROTATION    997
-#define HEADER      "header."
+constexpr int64_t BYTES_MAX = (int64_t)2 << 30;
+constexpr int ROUND_MS = 10000;    /* a round may have to wait for those of other searches */
+constexpr int PATIENCE_MS = 15000; /* the longest wait for a new leader */
+constexpr int PAUSE_MS = 250;
+constexpr int ROTATION = 997;
+#define HEADER "header."
 
 static void filters_read(struct call *c, struct search_records_request *in)
 {

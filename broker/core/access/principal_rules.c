@@ -212,7 +212,7 @@ bool principal_rules_apply(const struct principal_rules *rules, struct slice sub
 
 /* --- Kerberos --- */
 
-#define PARTS_MAX 2 /* of a name: user@REALM, or service/host@REALM */
+constexpr int PARTS_MAX = 2; /* of a name: user@REALM, or service/host@REALM */
 
 /* The groups of KERBEROS_RULE. */
 enum { AT_PARTS = 1, AT_FORMAT, AT_FILTER, AT_PATTERN, AT_REPLACEMENT, AT_ALL, AT_CASE };

@@ -6,7 +6,7 @@
 #include "broker/core/cluster/wiring.h"
 #include "proto/messages.h"
 
-#define WAIT_MS_MAX 2000 /* the limit for a broker that hangs and is not fenced yet */
+constexpr int WAIT_MS_MAX = 2000; /* the limit for a broker that hangs and is not fenced yet */
 
 struct barrier_waiter {
     struct net_thread *thread;

@@ -15,11 +15,11 @@
 #include "proto/base/logging.h"
 #include "proto/messages.h"
 
-#define TICK_MS            150
-#define TICK_MS_MIN        75 /* after this time a hello runs the next tick */
-#define BALANCE_MS         1000
-#define COMMAND_TIMEOUT_MS 5000
-#define PROBE_TIMEOUT_MS   1000
+constexpr int TICK_MS = 150;
+constexpr int TICK_MS_MIN = 75; /* after this time a hello runs the next tick */
+constexpr int BALANCE_MS = 1000;
+constexpr int COMMAND_TIMEOUT_MS = 5000;
+constexpr int PROBE_TIMEOUT_MS = 1000;
 
 struct controller_host {
     struct controller_host_parts parts; /* constant */

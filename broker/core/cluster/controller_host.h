@@ -28,7 +28,7 @@ void controller_host_stop(struct controller_host *h); /* `h` may be NULL */
 void controller_host_status_changed(struct controller_host *h);
 
 /* Stands for the connection when a node sends a hello to itself. */
-#define CONTROLLER_OWN_CONNECTION UINT64_MAX
+constexpr uint64_t CONTROLLER_OWN_CONNECTION = UINT64_MAX;
 
 /* Answers a broker's hello. Runs on any NET thread. The answer has ERR_NOT_CONTROLLER if this node
  * is not the active controller. */

@@ -9,7 +9,7 @@
 #include "proto/messages.h"
 #include "proto/text/address.h"
 
-#define ASK_MS 100 /* the broker should find a new controller before its session ends */
+constexpr int ASK_MS = 100; /* the broker should find a new controller before its session ends */
 
 struct voter {
     struct controller_search *all;

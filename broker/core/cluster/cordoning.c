@@ -10,7 +10,7 @@
 #include "coord/image/level.h"
 #include "coord/metadata/command.h"
 
-#define COMMAND_MS 5000
+constexpr int COMMAND_MS = 5000;
 
 static void entry_add(struct buffer *list, const char *entry)
 {

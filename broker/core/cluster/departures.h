@@ -8,7 +8,7 @@
 
 #include "coord/image/image.h"
 
-#define DEPARTURE_LISTED_MS 5000
+constexpr int DEPARTURE_LISTED_MS = 5000;
 
 struct departures;
 

@@ -8,7 +8,7 @@
 #include "coord/image/image_resources.h"
 #include "proto/base/logging.h"
 
-#define COMMAND_MS 1000
+constexpr int COMMAND_MS = 1000;
 
 static bool is_newcomer(const struct link_parts *parts, const struct image *img)
 {

@@ -13,9 +13,10 @@
 #include "proto/base/map.h"
 #include "replication/replicas/reads/reads.h"
 
-#define REPORTS_FREE 3     /* reports of one replica that are sent without a pause */
-#define PAUSE_MIN_MS 1000  /* the first pause; each further report doubles it */
-#define PAUSE_MAX_MS 60000 /* the longest pause; the count restarts after twice this time */
+constexpr int REPORTS_FREE = 3;    /* reports of one replica that are sent without a pause */
+constexpr int PAUSE_MIN_MS = 1000; /* the first pause; each further report doubles it */
+constexpr int PAUSE_MAX_MS =
+    60000; /* the longest pause; the count restarts after twice this time */
 
 struct key {
     struct uuid topic_id;

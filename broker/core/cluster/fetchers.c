@@ -16,11 +16,11 @@
 #include "replication/replicas/reads/reads.h"
 #include "replication/scrub/repair.h"
 
-#define FETCH_VERSION   17 /* the first version with topic ids and the replica's epoch */
-#define BACKOFF_MS      50
-#define TIMEOUT_MORE_MS 5000
-#define THREADS_A_LANE  4 /* by default */
-#define LANES_MAX       16
+constexpr int FETCH_VERSION = 17; /* the first version with topic ids and the replica's epoch */
+constexpr int BACKOFF_MS = 50;
+constexpr int TIMEOUT_MORE_MS = 5000;
+constexpr int THREADS_A_LANE = 4; /* by default */
+constexpr int LANES_MAX = 16;
 
 struct note {
     void (*tell)(struct fetcher *f, const struct fetcher_key *key);

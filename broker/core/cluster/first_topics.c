@@ -9,8 +9,8 @@
 #include "proto/base/rng.h"
 #include "proto/text/names.h"
 
-#define COMMAND_MS 5000
-#define POLICY     SLICE("cleanup.policy")
+constexpr int COMMAND_MS = 5000;
+#define POLICY SLICE("cleanup.policy")
 
 static bool is_known(const struct image *img, struct slice name)
 {

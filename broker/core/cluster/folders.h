@@ -14,8 +14,8 @@ struct image;
 #define FOLDER_RESTORING "restore-unfinished"
 /* A node that was restored beside another one has this file until it has joined that. It has
  * RESTORED_FROM_MS and RESTORED_PLAN (proto/restore_marks.h). */
-#define FOLDER_ORIGIN      "restored-from"
-#define FOLDER_ORIGIN_SIZE 48
+#define FOLDER_ORIGIN "restored-from"
+constexpr int FOLDER_ORIGIN_SIZE = 48;
 
 /* Returns the full path, because clients and tools name a log folder by it. Takes over `path`. */
 char *folders_full_path(char *path);

@@ -18,16 +18,16 @@ struct quorum_status;
 
 /* Brokers that start together are rarely further apart. A broker that never comes costs the clients
  * this time. */
-#define GATHERING_MS 3000
+constexpr int GATHERING_MS = 3000;
 
-#define GATHERING_HOLD_MS 4000 /* see gathering_holds_clients() */
+constexpr int GATHERING_HOLD_MS = 4000; /* see gathering_holds_clients() */
 
 /* So long after its start, a node does not refuse a topic for lack of expected brokers. Together
  * with GATHERING_MS it is below the 30 s after which clients give a request up. */
-#define GATHERING_LATE_MS 20000
+constexpr int GATHERING_LATE_MS = 20000;
 
 /* Without a default.replication.factor, a topic gets a replica on each broker, up to this many. */
-#define GATHERING_REPLICAS 3
+constexpr int GATHERING_REPLICAS = 3;
 
 /* The number of brokers that take new replicas. One that is down counts, but not one that is
  * cordoned or drained. */

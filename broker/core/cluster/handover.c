@@ -9,7 +9,7 @@
 #include "replication/partition/partition_handover.h"
 #include "replication/replicas/reads/reads.h"
 
-#define LOOK_US 1000
+constexpr int LOOK_US = 1000;
 
 static enum error_code stay_check(void *arg, struct partition *p)
 {

@@ -11,7 +11,7 @@
 #include "replication/replicas/folder_health.h"
 #include "replication/replicas/writer.h"
 
-#define PROBE_MS 200
+constexpr int PROBE_MS = 200;
 #define REPLACED DEMOTION_KINDS /* for its clients, that is worse than any demotion */
 
 struct health_reports {

@@ -21,16 +21,17 @@
 #include "proto/messages.h"
 #include "proto/text/address.h"
 
-#define RETRY_MS            50
-#define RESETS_MAX          10 /* this many resets suggest that the controller refuses this node */
-#define REFUSED_MS          500
-#define RETRY_LEAVING_MS    5 /* producers wait for what this node still leads */
-#define FORWARD_TIMEOUT_MS  2000
-#define TURN_MS             400
-#define MEASURING_MS        250
-#define TELL_MS             1000
-#define SHUTDOWN_LOOK_MS    100
-#define SHUTDOWN_SILENCE_MS 2000 /* no controller answers, so there is nothing to hand over to */
+constexpr int RETRY_MS = 50;
+constexpr int RESETS_MAX = 10; /* this many resets suggest that the controller refuses this node */
+constexpr int REFUSED_MS = 500;
+constexpr int RETRY_LEAVING_MS = 5; /* producers wait for what this node still leads */
+constexpr int FORWARD_TIMEOUT_MS = 2000;
+constexpr int TURN_MS = 400;
+constexpr int MEASURING_MS = 250;
+constexpr int TELL_MS = 1000;
+constexpr int SHUTDOWN_LOOK_MS = 100;
+constexpr int SHUTDOWN_SILENCE_MS =
+    2000; /* no controller answers, so there is nothing to hand over to */
 
 struct link {
     struct link_parts parts; /* constant */

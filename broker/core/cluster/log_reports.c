@@ -11,8 +11,8 @@
 #include "replication/replicas/reads/reads.h"
 #include "replication/replicas/recovering.h"
 
-#define LOGS_A_COMMAND 2000
-#define PAUSE_MS       500 /* after a command that was not applied */
+constexpr int LOGS_A_COMMAND = 2000;
+constexpr int PAUSE_MS = 500; /* after a command that was not applied */
 
 struct key {
     struct uuid topic_id;

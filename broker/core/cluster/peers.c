@@ -8,7 +8,7 @@
 #include "broker/core/net/tls.h"
 #include "coord/quorum/hosts.h"
 
-#define SINGLES_MAX 1024 /* on one thread */
+constexpr int SINGLES_MAX = 1024; /* on one thread */
 
 struct peer {
     int32_t node_id;

@@ -9,13 +9,14 @@
 #include "coord/image/level.h"
 #include "proto/base/clock.h"
 
-#define UNUSED_MS           10000 /* without a topic, no write waits for a link */
-#define SELDOM_MS           900
-#define VERSION_WITH_TARGET 5   /* of ApiVersions: only the broker that is meant accepts it */
-#define DOWN_MS             400 /* by this time the peer's machine has acknowledged a ping */
-#define BUSY_STALLS         15  /* a peer that gets its pings may be busy for so many stall times */
-#define OFTEN_MS            100
-#define NEVER               INT64_MAX
+constexpr int UNUSED_MS = 10000; /* without a topic, no write waits for a link */
+constexpr int SELDOM_MS = 900;
+constexpr int VERSION_WITH_TARGET =
+    5;                          /* of ApiVersions: only the broker that is meant accepts it */
+constexpr int DOWN_MS = 400;    /* by this time the peer's machine has acknowledged a ping */
+constexpr int BUSY_STALLS = 15; /* a peer that gets its pings may be busy for so many stall times */
+constexpr int OFTEN_MS = 100;
+constexpr int64_t NEVER = INT64_MAX;
 
 struct pinged {
     struct pings *all;

@@ -12,14 +12,14 @@
 #include "proto/base/order.h"
 #include "proto/messages.h"
 
-#define TRY_MS 1500
-#define ASK_MS (2 * TRY_MS)
+constexpr int TRY_MS = 1500;
+constexpr int ASK_MS = 2 * TRY_MS;
 /* A shorter wait takes busy nodes for dead. A longer one outlasts a container's health check. */
-#define ROLL_MS 2000
+constexpr int ROLL_MS = 2000;
 /* For a node's own survey, only the links of the node and of so many others are tried. Otherwise
  * the start of a large cluster would open too many connections. */
-#define WITNESSES         2
-#define BACKLOG_BYTES_MAX ((int64_t)1 << 42) /* so that no sum overflows */
+constexpr int WITNESSES = 2;
+constexpr int64_t BACKLOG_BYTES_MAX = (int64_t)1 << 42; /* so that no sum overflows */
 
 struct reach_survey {
     struct reach_question q;

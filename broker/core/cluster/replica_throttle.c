@@ -17,9 +17,9 @@
 
 /* A partition may be this far ahead of its rate, because the size of a fetch is not known in
  * advance. */
-#define AHEAD_MS 100
+constexpr int AHEAD_MS = 100;
 /* If no replica gets in sync for this long, the rate for moves is doubled. This repeats. */
-#define PATIENCE_MS 60000
+constexpr int PATIENCE_MS = 60000;
 
 /* The first one that applies counts. A pause is a limit whose bytes are never used up. */
 enum limit_kind { LIMIT_PAUSE, LIMIT_LEADER, LIMIT_FOLLOWER, LIMIT_MOVES, LIMIT_NONE };

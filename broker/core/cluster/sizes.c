@@ -7,9 +7,9 @@
 #include "proto/base/logging.h"
 #include "proto/messages.h"
 
-#define VERSION         5
-#define ANSWER_MS       5000
-#define RESERVE_PERCENT 10 /* of a disk; `doctor` complains about less */
+constexpr int VERSION = 5;
+constexpr int ANSWER_MS = 5000;
+constexpr int RESERVE_PERCENT = 10; /* of a disk; `doctor` complains about less */
 
 struct sizes_survey {
     struct image *img;

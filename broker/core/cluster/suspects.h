@@ -10,8 +10,8 @@
 
 #include <stdint.h>
 
-#define SUSPECT_MS   2000 /* after this time the suspicion ends in any case */
-#define SUSPECTS_MAX 16   /* in one list; Metadata does not wait for further ones */
+constexpr int SUSPECT_MS = 2000; /* after this time the suspicion ends in any case */
+constexpr int SUSPECTS_MAX = 16; /* in one list; Metadata does not wait for further ones */
 
 struct suspects;
 

@@ -7,7 +7,7 @@
 #include "proto/base/clock.h"
 #include "proto/messages.h"
 
-#define VALID_MS_MIN 3000
+constexpr int VALID_MS_MIN = 3000;
 
 /* --- The review --- */
 

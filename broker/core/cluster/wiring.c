@@ -34,10 +34,10 @@
 /* Topics with a replica that could not be created or opened, because the name of its folder was
  * still in use or the disk was full. They are applied again after a pause, which is doubled each
  * time. */
-#define REFUSED_PAUSE_MIN_MS 250
-#define REFUSED_PAUSE_MAX_MS 30000
+constexpr int REFUSED_PAUSE_MIN_MS = 250;
+constexpr int REFUSED_PAUSE_MAX_MS = 30000;
 
-#define PUT_OFF_LOOK_MS 20
+constexpr int PUT_OFF_LOOK_MS = 20;
 
 struct refused {
     VEC(struct uuid) topics;

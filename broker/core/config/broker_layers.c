@@ -7,7 +7,7 @@
 #include "broker/core/config/config_internal.h"
 #include "coord/image/image_resources.h"
 
-#define SOURCES_COUNT 4
+constexpr int SOURCES_COUNT = 4;
 
 static const enum config_source SOURCES[SOURCES_COUNT] = {
     CONFIG_SOURCE_DYNAMIC_BROKER, CONFIG_SOURCE_DYNAMIC_DEFAULT_BROKER, CONFIG_SOURCE_STATIC_BROKER,

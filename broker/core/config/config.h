@@ -55,7 +55,7 @@ struct config_given {
     char *unfilled;
 };
 
-#define LISTENERS_MAX 16
+constexpr int LISTENERS_MAX = 16;
 
 struct config {
     VEC(struct config_given) given; /* each name once: the last one counts */
@@ -96,7 +96,7 @@ void config_deinit(struct config *c);
 
 /* People say "never" with the largest number, which cannot be added to a clock. So a time counts as
  * a hundred years at most. */
-#define CONFIG_MS_MAX (INT64_C(36525) * 24 * 3600 * 1000)
+constexpr int64_t CONFIG_MS_MAX = INT64_C(36525) * 24 * 3600 * 1000;
 int64_t config_bounded(enum config_key key, int64_t number);
 
 static inline int64_t config_number(const struct config *c, enum config_key key)

@@ -15,7 +15,7 @@
 #include "proto/text/address.h"
 #include "proto/text/names.h"
 
-#define QUORUM_PORT_ABOVE 1000 /* as 10092 is above 9092 */
+constexpr int QUORUM_PORT_ABOVE = 1000; /* as 10092 is above 9092 */
 
 static const char *const PROTOCOLS[] = {
     [SECURITY_PLAINTEXT] = "PLAINTEXT",
@@ -328,7 +328,8 @@ static int inter_broker_check(struct config *c)
 
 /* --- Others --- */
 
-#define METRICS_PASSWORD_MIN 16 /* wrong ones are not slowed down, so it must be hard to guess */
+constexpr int METRICS_PASSWORD_MIN =
+    16; /* wrong ones are not slowed down, so it must be hard to guess */
 
 static int url_check(const struct config *c, enum config_key key, struct listener_address *out)
 {

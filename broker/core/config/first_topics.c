@@ -6,7 +6,7 @@
 
 #include "coord/image/topic_name.h"
 
-#define DIGITS_MAX 6
+constexpr int DIGITS_MAX = 6;
 
 /* An empty text is the default, -1. */
 static bool count_parse(struct slice text, int32_t *count)

@@ -9,8 +9,8 @@
 #include "proto/text/names.h"
 #include "proto/text/text_file.h"
 
-#define THREADS_MAX 256 /* as for num.network.threads */
-#define ENOUGH_MIB  (MACHINE_ENOUGH_BYTES >> 20)
+constexpr int THREADS_MAX = 256; /* as for num.network.threads */
+#define ENOUGH_MIB (MACHINE_ENOUGH_BYTES >> 20)
 
 static const enum config_key BUDGETS[] = {CONFIG_REQUEST_BYTES_MAX, CONFIG_CLIENT_MEMORY,
                                           CONFIG_CLEANER_BUFFER};

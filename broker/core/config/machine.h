@@ -9,7 +9,7 @@
 #include "broker/core/config/config.h"
 
 /* With less memory, the budgets shrink in proportion. They then add up to 13/16 of it. */
-#define MACHINE_ENOUGH_BYTES (INT64_C(2) << 30)
+constexpr int64_t MACHINE_ENOUGH_BYTES = INT64_C(2) << 30;
 
 struct machine {
     int processors;       /* a part of a processor counts as a whole one */

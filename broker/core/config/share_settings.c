@@ -6,7 +6,7 @@
 #include "broker/core/config/node_settings.h"
 #include "coord/image/resource_config.h"
 
-#define VERSION_LETTERS 2
+constexpr int VERSION_LETTERS = 2;
 
 static int version_of(const struct image *img)
 {

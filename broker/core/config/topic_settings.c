@@ -15,7 +15,7 @@
 #include "proto/frame.h"
 #include "proto/restore_marks.h"
 
-#define QUEUES_SEGMENT_BYTES (64 << 20)
+constexpr int QUEUES_SEGMENT_BYTES = 64 << 20;
 
 /* Returns the name of the broker setting that gives a topic setting its value. */
 static struct slice broker_name(const char *name)

@@ -20,19 +20,20 @@
 #include "proto/base/logging.h"
 #include "proto/base/work_queue.h"
 
-#define IDLE_MS        60000 /* then a group without members leaves the memory */
-#define PAUSE_MS       1000  /* a timer that is later than this means that the process was paused */
-#define LEASE_RETRY_MS 200
-#define WATCH_MS       500
-#define TICK_MIN_MS    5
-#define TICK_MAX_MS    3600000
-#define MAPS_BYTES     2048  /* of a small group's maps */
-#define WRITE_MS       10000 /* the timeout for writing a group's state */
+constexpr int IDLE_MS = 60000; /* then a group without members leaves the memory */
+constexpr int PAUSE_MS =
+    1000; /* a timer that is later than this means that the process was paused */
+constexpr int LEASE_RETRY_MS = 200;
+constexpr int WATCH_MS = 500;
+constexpr int TICK_MIN_MS = 5;
+constexpr int TICK_MAX_MS = 3600000;
+constexpr int MAPS_BYTES = 2048; /* of a small group's maps */
+constexpr int WRITE_MS = 10000;  /* the timeout for writing a group's state */
 
 /* Finding a group's next deadline looks at all members. A large group does not do so for each
  * request, but at a tick soon after it. */
-#define LARGE_MEMBERS 64
-#define LARGE_TICK_MS 200
+constexpr int LARGE_MEMBERS = 64;
+constexpr int LARGE_TICK_MS = 200;
 
 struct group_write {
     struct inbox_message message;

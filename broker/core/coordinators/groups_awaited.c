@@ -5,7 +5,7 @@
 #include "broker/core/coordinators/groups_streams.h"
 #include "proto/base/clock.h"
 
-#define NAMED_MAX 3
+constexpr int NAMED_MAX = 3;
 
 struct awaiting {
     struct arena *arena;

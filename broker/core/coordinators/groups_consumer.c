@@ -4,7 +4,7 @@
 #include "broker/core/coordinators/groups_internal.h"
 #include "proto/base/logging.h"
 
-#define USUAL_NAMES_BYTES 1024
+constexpr int USUAL_NAMES_BYTES = 1024;
 
 /* Finds the group for a heartbeat. With `make` it creates a new group, or returns a classic one,
  * which the caller can turn into one of the consumer protocol. */

@@ -17,9 +17,9 @@
 #include "proto/base/logging.h"
 #include "proto/base/work_queue.h"
 
-#define DELETE_MS       10000
-#define EXPIRY_AT_ONCE  20 /* groups in one step */
-#define EXPIRY_PAUSE_MS 20
+constexpr int DELETE_MS = 10000;
+constexpr int EXPIRY_AT_ONCE = 20; /* groups in one step */
+constexpr int EXPIRY_PAUSE_MS = 20;
 
 struct expiry {
     struct quorum *quorum;

@@ -15,7 +15,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 
-#define PARTS_MEMBERS_MIN 16 /* a smaller group is cheaper to write in one piece */
+constexpr int PARTS_MEMBERS_MIN = 16; /* a smaller group is cheaper to write in one piece */
 
 struct hosted_group *group_new(struct groups *gs)
 {

@@ -10,7 +10,7 @@
 #include "proto/base/logging.h"
 #include "proto/wire.h"
 
-#define COMMIT_MS 5000 /* the default of Kafka's offsets.commit.timeout.ms */
+constexpr int COMMIT_MS = 5000; /* the default of Kafka's offsets.commit.timeout.ms */
 
 /* --- JoinGroup, SyncGroup --- */
 

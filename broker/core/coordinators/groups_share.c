@@ -8,10 +8,10 @@
 #include "coord/image/image_mirrors.h"
 #include "proto/base/logging.h"
 
-#define SUBMIT_MS         10000
-#define SHARES_AT_ONCE    100000 /* in one command; later heartbeats ask for the rest */
-#define USUAL_NAMES_BYTES 1024
-#define ID_BYTES_MAX      255 /* each share-partition and each of its updates repeats the id */
+constexpr int SUBMIT_MS = 10000;
+constexpr int SHARES_AT_ONCE = 100000; /* in one command; later heartbeats ask for the rest */
+constexpr int USUAL_NAMES_BYTES = 1024;
+constexpr int ID_BYTES_MAX = 255; /* each share-partition and each of its updates repeats the id */
 
 static_assert(SHARE_BLOB_VERSION == BLOB_SHARE, "the coordinator finds the kind by this byte");
 

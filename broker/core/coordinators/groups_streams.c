@@ -9,8 +9,8 @@
 #include "coord/image/image_resources.h"
 #include "proto/base/logging.h"
 
-#define USUAL_FRAME_BYTES 4096
-#define VERSION_TAGS      1 /* the member knows the status for missing tags */
+constexpr int USUAL_FRAME_BYTES = 4096;
+constexpr int VERSION_TAGS = 1; /* the member knows the status for missing tags */
 
 bool streams_enabled(const struct image *img)
 {

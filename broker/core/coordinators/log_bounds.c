@@ -8,11 +8,12 @@
 #include "proto/base/order.h"
 #include "proto/messages.h"
 
-#define VERSION      7
-#define LATEST       (-1)
-#define EARLIEST     (-2)
-#define ANSWER_MS    2000
-#define QUESTION_MAX 500 /* partitions in one request, so that it does not hold up others */
+constexpr int VERSION = 7;
+constexpr int LATEST = -1;
+constexpr int EARLIEST = -2;
+constexpr int ANSWER_MS = 2000;
+constexpr int QUESTION_MAX =
+    500; /* partitions in one request, so that it does not hold up others */
 
 struct wanted {
     int32_t leader;

@@ -9,9 +9,9 @@
 #include "proto/base/logging.h"
 #include "proto/messages.h"
 
-#define ANSWER_MS 2000
-#define RETRY_MS  20
-#define NEVER     INT64_MAX
+constexpr int ANSWER_MS = 2000;
+constexpr int RETRY_MS = 20;
+constexpr int64_t NEVER = INT64_MAX;
 
 struct peer {
     int32_t node_id;

@@ -11,8 +11,8 @@
 #include "proto/base/vec.h"
 #include "replication/replicas/reads/reads.h"
 
-#define VERSION_ABORTABLE 11 /* the first version with TRANSACTION_ABORTABLE */
-#define VERSION_ADDS      12 /* the first version for transactions version 2 */
+constexpr int VERSION_ABORTABLE = 11; /* the first version with TRANSACTION_ABORTABLE */
+constexpr int VERSION_ADDS = 12;      /* the first version for transactions version 2 */
 
 struct txn_batches {
     const struct config *config;

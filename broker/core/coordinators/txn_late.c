@@ -6,8 +6,9 @@
 #include "proto/base/map.h"
 #include "proto/base/thread.h"
 
-#define PRODUCERS_MAX 100000                    /* about 15 MB */
-#define FORGET_US     (3600 * INT64_C(1000000)) /* a kernel stops sending again after minutes */
+constexpr int PRODUCERS_MAX = 100000; /* about 15 MB */
+constexpr int64_t FORGET_US =
+    3600 * INT64_C(1000000); /* a kernel stops sending again after minutes */
 
 struct newest {
     int64_t connected_us; /* a request from an older connection is late */

@@ -16,12 +16,13 @@
 #include "proto/base/map.h"
 #include "proto/base/mutant_world.h"
 
-#define MARKERS_VERSION 2
-#define ANSWER_MS       15000
-#define COMPLETE_MS     30000
-#define CALLS_OUT_MAX   3  /* requests to one leader; later markers wait, and are sent together */
-#define RETRY_SOON_MS   20 /* the partition has no leader, or a new one */
-#define RETRY_MS        100
+constexpr int MARKERS_VERSION = 2;
+constexpr int ANSWER_MS = 15000;
+constexpr int COMPLETE_MS = 30000;
+constexpr int CALLS_OUT_MAX =
+    3; /* requests to one leader; later markers wait, and are sent together */
+constexpr int RETRY_SOON_MS = 20; /* the partition has no leader, or a new one */
+constexpr int RETRY_MS = 100;
 
 enum marker_state { MARKER_DUE, MARKER_OUT, MARKER_WRITTEN };
 

@@ -12,13 +12,14 @@
 #include "proto/base/logging.h"
 #include "proto/base/work_queue.h"
 
-#define TICK_BUSY_MS       20
-#define LEASE_RETRY_MS     200
-#define SCAN_MS            1000
-#define FORGET_SCAN_MS     600000
-#define COMMAND_MS         10000
-#define END_WAIT_MS        400 /* the longest time that an answer waits for the markers */
-#define BEGIN_ATTEMPTS_MAX 30  /* each attempt takes one round of the metadata log, 1 ms or more */
+constexpr int TICK_BUSY_MS = 20;
+constexpr int LEASE_RETRY_MS = 200;
+constexpr int SCAN_MS = 1000;
+constexpr int FORGET_SCAN_MS = 600000;
+constexpr int COMMAND_MS = 10000;
+constexpr int END_WAIT_MS = 400; /* the longest time that an answer waits for the markers */
+constexpr int BEGIN_ATTEMPTS_MAX =
+    30; /* each attempt takes one round of the metadata log, 1 ms or more */
 
 struct txns {
     struct services parts; /* constant */

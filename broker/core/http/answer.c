@@ -9,9 +9,9 @@
 
 #include "proto/base/clock.h"
 
-#define GZIP_LEVEL  1         /* metrics repeat themselves: more work makes them hardly smaller */
-#define GZIP_WINDOW (15 + 16) /* 32 KiB, with gzip's header instead of zlib's */
-#define GZIP_MEMORY 8
+constexpr int GZIP_LEVEL = 1; /* metrics repeat themselves: more work makes them hardly smaller */
+constexpr int GZIP_WINDOW = 15 + 16; /* 32 KiB, with gzip's header instead of zlib's */
+constexpr int GZIP_MEMORY = 8;
 
 struct answer {
     struct evhttp_request *req; /* NULL: the client is gone */

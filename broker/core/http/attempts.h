@@ -8,10 +8,10 @@
 
 #include "proto/base/slice.h"
 
-#define ATTEMPTS_AT_ONCE     32
-#define ATTEMPTS_EVERY_MS    1000 /* one attempt in this time, once those are used up */
-#define ATTEMPTS_WAIT_MS_MAX 4000
-#define ATTEMPTS_SLOTS       4096
+constexpr int ATTEMPTS_AT_ONCE = 32;
+constexpr int ATTEMPTS_EVERY_MS = 1000; /* one attempt in this time, once those are used up */
+constexpr int ATTEMPTS_WAIT_MS_MAX = 4000;
+constexpr int ATTEMPTS_SLOTS = 4096;
 
 /* Addresses share slots, so the memory does not grow with them. */
 struct attempts {

@@ -6,7 +6,7 @@
 #include "broker/core/http/attempts.h"
 #include "proto/base/thread.h"
 
-#define DOORS_WAITERS_MAX 8 /* the other threads stay free for those who are logged in */
+constexpr int DOORS_WAITERS_MAX = 8; /* the other threads stay free for those who are logged in */
 
 struct server;
 

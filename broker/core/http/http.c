@@ -15,16 +15,16 @@
 #include "proto/base/clock.h"
 #include "proto/base/map.h"
 
-#define IDLE_MS     60000 /* from one answer until the next request is complete */
-#define WRITE_S     15    /* a client that takes nothing for this long is given up */
-#define SWEEP_S     5
-#define HEADERS_MAX (128 << 10) /* the cursor of a topic with 10,000 partitions fits */
+constexpr int IDLE_MS = 60000; /* from one answer until the next request is complete */
+constexpr int WRITE_S = 15;    /* a client that takes nothing for this long is given up */
+constexpr int SWEEP_S = 5;
+constexpr int HEADERS_MAX = 128 << 10; /* the cursor of a topic with 10,000 partitions fits */
 #define METHODS                                                                                    \
     (EVHTTP_REQ_GET | EVHTTP_REQ_HEAD | EVHTTP_REQ_POST | EVHTTP_REQ_PUT | EVHTTP_REQ_PATCH |      \
      EVHTTP_REQ_DELETE | EVHTTP_REQ_OPTIONS)
 
-#define RECEIVED_BYTES_MAX (320 << 20) /* of all requests that are not complete yet */
-#define BACKLOG_MIN        1024
+constexpr int RECEIVED_BYTES_MAX = 320 << 20; /* of all requests that are not complete yet */
+constexpr int BACKLOG_MIN = 1024;
 
 struct http_conn {
     struct list link;

@@ -6,7 +6,8 @@
 #include "broker/core/http/answer.h"
 #include "broker/core/net/net.h"
 
-#define HTTP_CONNECTIONS_MAX 128 /* unless http_set_connections_max() is called before the start */
+constexpr int HTTP_CONNECTIONS_MAX =
+    128; /* unless http_set_connections_max() is called before the start */
 
 struct http;
 

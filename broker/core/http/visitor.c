@@ -13,7 +13,7 @@
 #include "proto/base/logging.h"
 #include "proto/base/utf8.h"
 
-#define PAUSE_MS_MAX 100
+constexpr int PAUSE_MS_MAX = 100;
 
 static bool fail(struct visitor *v, enum error_code err, const char *message)
 {

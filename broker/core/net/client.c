@@ -24,16 +24,16 @@
 #include "proto/client/exchange.h"
 #include "proto/text/address.h"
 
-#define ANSWER_BYTES_MAX (256u << 20)
-#define ARENA_GROWTH_MAX 64u
-#define PROBE_S          3 /* so soon after its restart, a foreign machine refuses a connection */
-#define CONNECT_MS_MAX   1000 /* the limit for one address while there are others to try */
+constexpr unsigned ANSWER_BYTES_MAX = 256u << 20;
+constexpr unsigned ARENA_GROWTH_MAX = 64u;
+constexpr int PROBE_S = 3; /* so soon after its restart, a foreign machine refuses a connection */
+constexpr int CONNECT_MS_MAX = 1000; /* the limit for one address while there are others to try */
 /* No event tells that the peer has acknowledged bytes. So a large request is watched. */
-#define LARGE_BYTES    16384
-#define UPLOAD_LOOK_MS 100
+constexpr int LARGE_BYTES = 16384;
+constexpr int UPLOAD_LOOK_MS = 100;
 /* Correlation ids start shortly before their largest value and then continue at 0. So every
  * connection soon has this overflow, and an error there is found in tests, not after months. */
-#define CORRELATION_FIRST (INT32_MAX - 99)
+constexpr int32_t CORRELATION_FIRST = INT32_MAX - 99;
 
 struct client_call {
     struct list link;

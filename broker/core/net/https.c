@@ -8,7 +8,7 @@
 #include "broker/core/net/tls_pack.h"
 #include "proto/base/logging.h"
 
-#define REDIRECTS_MAX 3
+constexpr int REDIRECTS_MAX = 3;
 
 static const char TRUST_ADVICE[] =
     "only the truststore in OAUTHBEARER's JAAS line counts: add the provider's "

@@ -3,9 +3,9 @@
 
 #include "broker/core/net/web.h"
 
-#define HTTPS_BYTES_MAX (1 << 20)
-#define HTTPS_TIMEOUT_S 5
-#define HTTPS_ERROR_MAX 320
+constexpr int HTTPS_BYTES_MAX = 1 << 20;
+constexpr int HTTPS_TIMEOUT_S = 5;
+constexpr int HTTPS_ERROR_MAX = 320;
 
 struct https;
 

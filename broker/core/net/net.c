@@ -16,10 +16,10 @@
 #include "proto/base/logging.h"
 #include "proto/base/wakeup.h"
 
-#define OFFLOAD_THREADS 8 /* for each log folder */
+constexpr int OFFLOAD_THREADS = 8; /* for each log folder */
 
-#define DRAIN_ROUNDS_MAX  1000
-#define EVENTS_UNTIL_LOOK 8 /* events that run before the loop checks the sockets again */
+constexpr int DRAIN_ROUNDS_MAX = 1000;
+constexpr int EVENTS_UNTIL_LOOK = 8; /* events that run before the loop checks the sockets again */
 
 struct net_call_message {
     struct inbox_message message;

@@ -24,9 +24,9 @@ struct net_thread {
     struct hosts *hosts;       /* that of struct net */
 };
 
-#define NET_SIDES_MAX 4
+constexpr int NET_SIDES_MAX = 4;
 /* The control thread, the side threads, and the most that num.network.threads allows. */
-#define NET_THREADS_MAX (1 + NET_SIDES_MAX + 256)
+constexpr int NET_THREADS_MAX = 1 + NET_SIDES_MAX + 256;
 
 struct net {
     struct net_thread *threads; /* room for NET_THREADS_MAX: they must not move in memory */

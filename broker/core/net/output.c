@@ -13,11 +13,11 @@
 #include "replication/log/files/fs.h"
 #include "replication/log/files/page_cache.h"
 
-#define COPIED_PIECE_MAX (32 << 10)  /* for larger pieces sendfile is cheaper */
-#define COPIED_BYTES_MAX (256 << 10) /* of all copied pieces that wait for a slow client */
-#define TINY_PIECE_MAX   1024        /* sendfile needs this much memory for a piece anyway */
-#define PIECE_BYTES      (64 << 10)  /* under TLS, read from a file at a time */
-#define TURN_BYTES       (256 << 10) /* then the thread's other connections have their turn */
+constexpr int COPIED_PIECE_MAX = 32 << 10;  /* for larger pieces sendfile is cheaper */
+constexpr int COPIED_BYTES_MAX = 256 << 10; /* of all copied pieces that wait for a slow client */
+constexpr int TINY_PIECE_MAX = 1024;        /* sendfile needs this much memory for a piece anyway */
+constexpr int PIECE_BYTES = 64 << 10;       /* under TLS, read from a file at a time */
+constexpr int TURN_BYTES = 256 << 10; /* then the thread's other connections have their turn */
 
 struct late {
     struct list link;

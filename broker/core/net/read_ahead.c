@@ -11,7 +11,7 @@
 #include "broker/core/net/tls_socket.h"
 #include "proto/base/check.h"
 
-#define AHEAD_BYTES 8192
+constexpr int AHEAD_BYTES = 8192;
 
 void read_ahead_deinit(struct read_ahead *a)
 {

@@ -10,7 +10,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#define TLS_AHEAD_BYTES (64u << 10)
+constexpr unsigned TLS_AHEAD_BYTES = 64u << 10;
 
 struct tls_conn;
 

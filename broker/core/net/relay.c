@@ -13,10 +13,10 @@
 #include "proto/base/list.h"
 #include "proto/base/logging.h"
 
-#define QUORUM_START 'M'         /* the first byte of a hello */
-#define WAITING_MAX  (256 << 10) /* bytes that wait for a slow side */
-#define READ_BYTES   16384
-#define ROUNDS_MAX   32 /* then the other connections have their turn */
+#define QUORUM_START 'M'               /* the first byte of a hello */
+constexpr int WAITING_MAX = 256 << 10; /* bytes that wait for a slow side */
+constexpr int READ_BYTES = 16384;
+constexpr int ROUNDS_MAX = 32; /* then the other connections have their turn */
 
 struct relay {
     struct tls *accepts, *connects;

@@ -21,8 +21,8 @@
     "controller.node.subjects or of controller.node.hosts, and must be valid for servers and "     \
     "for clients"
 
-#define TLS_REASON_MAX 256
-#define TLS_STATES_MAX (LISTENERS_MAX + 4)
+constexpr int TLS_REASON_MAX = 256;
+constexpr int TLS_STATES_MAX = LISTENERS_MAX + 4;
 
 struct ssl_st;
 struct tls_conn;

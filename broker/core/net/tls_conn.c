@@ -11,7 +11,7 @@
 #include "broker/core/net/tls_socket.h"
 #include "broker/core/net/tls_subject.h"
 
-#define RECORD_BYTES 16384 /* plain text in one TLS record, at most */
+constexpr int RECORD_BYTES = 16384; /* plain text in one TLS record, at most */
 
 struct tls_conn {
     SSL *ssl;

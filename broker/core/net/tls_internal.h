@@ -25,7 +25,7 @@ struct tls_stamps {
 };
 
 /* The settings that a config provider may take from files: certificates, keys and passwords. */
-#define TLS_PROVIDED_COUNT 6
+constexpr int TLS_PROVIDED_COUNT = 6;
 
 struct tls {
     const struct config *config; /* NULL: the settings are those of `client` */

@@ -14,7 +14,7 @@
 #include "proto/base/logging.h"
 
 #define ID_MARK "{id}"
-#define SEVERAL (-2)
+constexpr int SEVERAL = -2;
 
 /* Returns the id that is written so, without a sign or zeros before it, or -1. */
 static int32_t number_of(struct slice text)

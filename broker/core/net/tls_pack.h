@@ -5,7 +5,7 @@
 
 #include "proto/base/check.h"
 
-#define TLS_PACK_MAX 512
+constexpr int TLS_PACK_MAX = 512;
 
 /* The contents of a certificate file or text. */
 struct tls_pack {

@@ -14,7 +14,7 @@
 #include "coord/image/image.h"
 #include "proto/base/clock.h"
 
-#define LOOK_MS 2000
+constexpr int LOOK_MS = 2000;
 
 /* The parts of a node own their struct tls. Metrics find them here. */
 static struct mutex all_lock = {.m = PTHREAD_MUTEX_INITIALIZER};

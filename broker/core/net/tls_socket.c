@@ -11,9 +11,9 @@
 #include "proto/base/buffer.h"
 #include "proto/base/vec.h"
 
-#define WRITE_BYTES   (96 << 10) /* of plain text, at a time */
-#define WRITE_PARTS   16
-#define RECORD_FRAMES 1024 /* the usual room for the headers and tags of one write */
+constexpr int WRITE_BYTES = 96 << 10; /* of plain text, at a time */
+constexpr int WRITE_PARTS = 16;
+constexpr int RECORD_FRAMES = 1024; /* the usual room for the headers and tags of one write */
 
 struct tls_socket {
     int fd;

@@ -11,7 +11,7 @@
 #include "proto/base/thread.h"
 #include "proto/base/vec.h"
 
-#define PIECE_BYTES (128L << 10)
+constexpr int64_t PIECE_BYTES = 128L << 10;
 
 #define SET(option, value) (w->library.curl_easy_setopt(curl, option, value) == CURLE_OK)
 

@@ -5,9 +5,9 @@
 
 #include "proto/base/buffer.h"
 
-#define WEB_ANSWER_BYTES_MAX (16 << 20) /* of a body in memory */
-#define WEB_HEADERS_MAX      10
-#define WEB_INSTALL          "install libcurl: apt install libcurl4, or dnf install libcurl"
+constexpr int WEB_ANSWER_BYTES_MAX = 16 << 20; /* of a body in memory */
+constexpr int WEB_HEADERS_MAX = 10;
+#define WEB_INSTALL "install libcurl: apt install libcurl4, or dnf install libcurl"
 
 struct web;
 

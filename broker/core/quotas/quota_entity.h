@@ -12,7 +12,7 @@
 #include "proto/base/slice.h"
 #include "proto/errors.h"
 
-#define QUOTA_PARTS_MAX 3
+constexpr int QUOTA_PARTS_MAX = 3;
 
 struct quota_part {
     struct slice type;

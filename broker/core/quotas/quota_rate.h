@@ -9,8 +9,8 @@
 
 #include <stdint.h>
 
-#define QUOTA_WINDOWS   11
-#define QUOTA_WINDOW_MS 1000
+constexpr int QUOTA_WINDOWS = 11;
+constexpr int QUOTA_WINDOW_MS = 1000;
 
 struct quota_rate {
     int64_t window_ms[QUOTA_WINDOWS]; /* the start of each window; 0: unused */

@@ -11,8 +11,8 @@
 #include "proto/base/thread.h"
 #include "proto/base/vec.h"
 
-#define CLIENTS_MAX  10000 /* with this many clients, the idle ones are removed */
-#define LOG_EVERY_MS 60000
+constexpr int CLIENTS_MAX = 10000; /* with this many clients, the idle ones are removed */
+constexpr int LOG_EVERY_MS = 60000;
 
 /* What all clients that share one quota have used. They share a user, a client id, both, or an
  * address. */

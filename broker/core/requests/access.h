@@ -10,7 +10,7 @@
 #include "broker/core/requests/request.h"
 #include "coord/image/acl.h"
 
-#define OPERATIONS_NOT_ASKED INT32_MIN
+constexpr int32_t OPERATIONS_NOT_ASKED = INT32_MIN;
 
 /* Returns true if the server checks what clients may do. */
 static inline bool access_is_checked(const struct request *req)

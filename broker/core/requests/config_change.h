@@ -8,9 +8,9 @@
 #include "coord/metadata/command.h"
 
 /* The numbers are Kafka's. More of them are in coord/image/image_resources.h. */
-#define CONFIG_RESOURCE_TOPIC         2
-#define CONFIG_RESOURCE_BROKER        4
-#define CONFIG_RESOURCE_BROKER_LOGGER 8
+constexpr int CONFIG_RESOURCE_TOPIC = 2;
+constexpr int CONFIG_RESOURCE_BROKER = 4;
+constexpr int CONFIG_RESOURCE_BROKER_LOGGER = 8;
 
 struct config_change {
     int8_t type;

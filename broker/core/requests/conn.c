@@ -32,17 +32,18 @@
 #include "proto/base/tcp_options.h"
 #include "proto/base/wakeup.h"
 
-#define FRAME_FIRST_BYTES 65536u /* first allocation for a frame; it grows as bytes arrive */
-#define TURN_US           1000   /* a connection reads for this long, then others have their turn */
-#define TURN_BYTES        (256u << 10)
-#define BROKER_IN_FLIGHT  64         /* at least */
-#define OUTPUT_BYTES_MAX  (8u << 20) /* of answers that wait for a slow client */
-#define MEMORY_RETRY_MS   20
-#define MEMORY_LOOK_MS    1000 /* the interval while connections wait for request memory */
-#define SILENT_LOOKS_MAX  3
-#define GONE_LOOK_MS      200
-#define SIDE_MS           5000       /* on a side thread, after the last large request */
-#define BROKER_BYTES_MAX  (64 << 20) /* brokers may always send this much */
+constexpr unsigned FRAME_FIRST_BYTES =
+    65536u;                   /* first allocation for a frame; it grows as bytes arrive */
+constexpr int TURN_US = 1000; /* a connection reads for this long, then others have their turn */
+constexpr unsigned TURN_BYTES = 256u << 10;
+constexpr int BROKER_IN_FLIGHT = 64;            /* at least */
+constexpr unsigned OUTPUT_BYTES_MAX = 8u << 20; /* of answers that wait for a slow client */
+constexpr int MEMORY_RETRY_MS = 20;
+constexpr int MEMORY_LOOK_MS = 1000; /* the interval while connections wait for request memory */
+constexpr int SILENT_LOOKS_MAX = 3;
+constexpr int GONE_LOOK_MS = 200;
+constexpr int SIDE_MS = 5000;              /* on a side thread, after the last large request */
+constexpr int BROKER_BYTES_MAX = 64 << 20; /* brokers may always send this much */
 
 static void conn_read_turn(struct conn *c) ON(NET);
 static void conn_write(struct conn *c) ON(NET);

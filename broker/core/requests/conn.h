@@ -64,12 +64,13 @@ struct server_parts {
 };
 
 /* A request, or the waiting answers of a connection, may take this much without a charge. */
-#define UNCHARGED_BYTES  (16u << 10)
+constexpr unsigned UNCHARGED_BYTES = 16u << 10;
 #define NO_MEMORY_REASON "its user has used up the share of client.memory.max.bytes"
 
-#define SMALL_PRODUCE_MAX ((size_t)8 << 20) /* above this it is large, also after decompression */
+constexpr size_t SMALL_PRODUCE_MAX = (size_t)8
+                                     << 20; /* above this it is large, also after decompression */
 
-#define USER_SLOTS 1024
+constexpr int USER_SLOTS = 1024;
 
 /* What the connections of this node share. */
 struct conns {

@@ -5,10 +5,10 @@
 
 #include "proto/base/logging.h"
 
-#define OTHERS_MAX 200 /* for everything but log files and clients' connections */
-#define SPARE      64  /* of these; kept for files, connections never get them */
+constexpr int OTHERS_MAX = 200; /* for everything but log files and clients' connections */
+constexpr int SPARE = 64;       /* of these; kept for files, connections never get them */
 
-#define REGISTRY_MAX 8192
+constexpr int REGISTRY_MAX = 8192;
 
 static int64_t limit_now(void)
 {

@@ -13,12 +13,12 @@
 #include "broker/core/requests/rights.h"
 #include "proto/base/logging.h"
 
-#define DECODED_BYTES_MAX ((size_t)64 << 20) /* enough for a million names */
+constexpr size_t DECODED_BYTES_MAX = (size_t)64 << 20; /* enough for a million names */
 
 /* A request above one of these is large (conn.h). Records cost far less work than other bytes. */
-#define SMALL_ITEMS_MAX   2048
-#define SMALL_DECODED_MAX ((size_t)256 << 10)
-#define SMALL_FRAME_MAX   ((size_t)128 << 10)
+constexpr int SMALL_ITEMS_MAX = 2048;
+constexpr size_t SMALL_DECODED_MAX = (size_t)256 << 10;
+constexpr size_t SMALL_FRAME_MAX = (size_t)128 << 10;
 
 #define NEEDS(name, ...)                static const struct need NEEDS_OF_##name[] = {__VA_ARGS__};
 #define WHOLE(operation)                {NEED_WHOLE, ACL_##operation, ACL_CLUSTER}

@@ -7,7 +7,7 @@
 #include "proto/base/thread.h"
 #include "proto/base/vec.h"
 
-#define ADDRESSES_MAX 1000 /* with this many, failures of further ones are not logged */
+constexpr int ADDRESSES_MAX = 1000; /* with this many, failures of further ones are not logged */
 
 struct failing_user {
     uint32_t user;     /* hash of the name, which may be long */

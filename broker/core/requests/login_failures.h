@@ -7,10 +7,10 @@
 #include "proto/base/check.h"
 #include "proto/base/slice.h"
 
-#define LOGIN_FAILURE_EVERY_MS 10000
+constexpr int LOGIN_FAILURE_EVERY_MS = 10000;
 /* Failures of different users that one address may have logged in that time. Many clients can share
  * an address. */
-#define LOGIN_FAILURE_USERS 8
+constexpr int LOGIN_FAILURE_USERS = 8;
 
 struct login_failures;
 

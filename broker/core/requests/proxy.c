@@ -9,7 +9,7 @@
 #include "broker/core/requests/server.h"
 #include "broker/self.h"
 
-#define TIMEOUT_MS_MAX 60000
+constexpr int TIMEOUT_MS_MAX = 60000;
 
 struct proxy {
     struct buffer frame; /* until the request takes it */

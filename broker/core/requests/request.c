@@ -16,12 +16,12 @@
 #include "replication/replicas/reads/reads.h"
 #include "replication/replicas/watch.h"
 
-#define BUSY_THROTTLE_MS_MAX 1000         /* the limit for the request quota, as in Apache Kafka */
-#define ANSWER_BYTES_MAX     (256u << 20) /* enough for the settings of 25,000 topics */
-#define ITEM_BYTES           256 /* about the most that an item of a list takes in an answer */
-#define EACH_TURN_US         5000
-#define AWAITS_TURN          -1 /* as awaited_index: see request_hold_turn() */
-#define TURN_LOOK_MS         2
+constexpr int BUSY_THROTTLE_MS_MAX = 1000; /* the limit for the request quota, as in Apache Kafka */
+constexpr unsigned ANSWER_BYTES_MAX = 256u << 20; /* enough for the settings of 25,000 topics */
+constexpr int ITEM_BYTES = 256; /* about the most that an item of a list takes in an answer */
+constexpr int EACH_TURN_US = 5000;
+constexpr int AWAITS_TURN = -1; /* as awaited_index: see request_hold_turn() */
+constexpr int TURN_LOOK_MS = 2;
 
 struct request_wait {
     struct list link;

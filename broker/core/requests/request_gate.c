@@ -7,8 +7,8 @@
 #include "coord/quorum/quorum.h"
 #include "proto/base/clock.h"
 
-#define WAIT_MS_MAX 10000 /* shorter than the clients' timeouts */
-#define LOOK_MS     20
+constexpr int WAIT_MS_MAX = 10000; /* shorter than the clients' timeouts */
+constexpr int LOOK_MS = 20;
 
 static bool is_among(int16_t key, const int16_t *keys, size_t count)
 {

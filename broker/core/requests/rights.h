@@ -18,8 +18,8 @@ struct request;
 struct self;
 struct server_parts;
 
-#define RIGHTS_TRUSTED_MS 10000
-#define RIGHTS_OLD        "This broker has lost the quorum, so it cannot tell who has access."
+constexpr int RIGHTS_TRUSTED_MS = 10000;
+#define RIGHTS_OLD "This broker has lost the quorum, so it cannot tell who has access."
 
 /* Whether this node no longer trusts its users and ACLs. Any thread. */
 bool rights_are_old(const struct self *self);

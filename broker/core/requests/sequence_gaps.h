@@ -31,10 +31,11 @@
 #include "proto/errors.h"
 #include "proto/records.h"
 
-#define GAP_GRACE_MS       1000
-#define GAP_GRACE_REQUESTS 10    /* idempotent producers have five in flight, and some prepared */
-#define GAP_FORGET_MS      10000 /* a gap this long after the last one is a new one */
-#define GAP_REFUSED_MAX    8     /* librdkafka has five batches in flight on a connection */
+constexpr int GAP_GRACE_MS = 1000;
+constexpr int GAP_GRACE_REQUESTS =
+    10; /* idempotent producers have five in flight, and some prepared */
+constexpr int GAP_FORGET_MS = 10000; /* a gap this long after the last one is a new one */
+constexpr int GAP_REFUSED_MAX = 8;   /* librdkafka has five batches in flight on a connection */
 
 struct gap_grace {
     int64_t until_ms;

@@ -26,12 +26,13 @@
 #include "proto/base/vec.h"
 #include "proto/base/work_queue.h"
 
-#define ACCEPTS_PER_TURN  64
-#define ACCEPT_PAUSE_MS   100 /* without descriptors; existing clients continue, new ones wait */
-#define IDLE_CHECK_MS_MIN 100
-#define BACKLOG           1024
-#define HELD_MAX          128
-#define WAIT_LOG_MS       60000
+constexpr int ACCEPTS_PER_TURN = 64;
+constexpr int ACCEPT_PAUSE_MS =
+    100; /* without descriptors; existing clients continue, new ones wait */
+constexpr int IDLE_CHECK_MS_MIN = 100;
+constexpr int BACKLOG = 1024;
+constexpr int HELD_MAX = 128;
+constexpr int WAIT_LOG_MS = 60000;
 
 struct listener {
     struct server *server;

@@ -11,8 +11,8 @@
 
 /* While other clients wait for room, a client has this long to send its first byte, and to finish
  * its handshake and login. */
-#define SILENT_MS 250
-#define SLOW_MS   5000
+constexpr int SILENT_MS = 250;
+constexpr int SLOW_MS = 5000;
 
 void strangers_leave(struct conn *c)
 {

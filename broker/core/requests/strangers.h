@@ -7,7 +7,7 @@
 
 #include "broker/core/requests/conn.h"
 
-#define STRANGERS_LOOK_MS 20 /* between two attempts to make room */
+constexpr int STRANGERS_LOOK_MS = 20; /* between two attempts to make room */
 
 /* Why a stranger was closed. */
 enum stranger_end { STRANGER_NO_ROOM, STRANGER_LATE, STRANGER_FRAME_SIZE, STRANGER_ENDS };

@@ -4,7 +4,7 @@
 #include "coord/quorum/quorum.h"
 #include "proto/base/clock.h"
 
-#define HANDOVER_LOOK_MS 5
+constexpr int HANDOVER_LOOK_MS = 5;
 
 struct awaited {
     struct slice topic;

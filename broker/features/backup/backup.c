@@ -22,8 +22,8 @@
 #include "replication/replicas/replicas.h"
 
 /* The manual gives the operator so long to start the backups of the other nodes. */
-#define PAUSE_MS 60000
-#define RENEW_MS 10000
+constexpr int PAUSE_MS = 60000;
+constexpr int RENEW_MS = 10000;
 
 struct backup {
     const struct config *config;

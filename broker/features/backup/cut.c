@@ -34,8 +34,8 @@
 #include "coord/image/image_mirrors.h"
 #include "coord/image/topic_name.h"
 
-#define CLOCKS_APART_MS  60000 /* the metadata may be from another machine than the log */
-#define FILE_TIME_LAG_MS 10    /* the kernel takes the times of files from a coarse clock */
+constexpr int CLOCKS_APART_MS = 60000; /* the metadata may be from another machine than the log */
+constexpr int FILE_TIME_LAG_MS = 10;   /* the kernel takes the times of files from a coarse clock */
 
 /*
  * A marker of older software does not name its transaction, so only times can tell. A wrong cut

@@ -9,10 +9,10 @@
 
 #include "broker/features/backup/places.h"
 
-#define AHEAD_MAX       96
-#define AHEAD_BYTES_MAX (512 << 20)
-#define MAPPED_MIN      (64 << 10) /* a smaller range is copied, and stays in its file */
-#define OPEN_MAX        512        /* files that are kept open between two uses */
+constexpr int AHEAD_MAX = 96;
+constexpr int AHEAD_BYTES_MAX = 512 << 20;
+constexpr int MAPPED_MIN = 64 << 10; /* a smaller range is copied, and stays in its file */
+constexpr int OPEN_MAX = 512;        /* files that are kept open between two uses */
 
 struct download {
     struct stored *stored;

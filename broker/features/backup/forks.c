@@ -6,7 +6,7 @@
 #include "proto/records.h"
 
 /* A restore raises each leader epoch by twice as much (coord/image/tables.def). */
-#define EPOCHS_APART 5000
+constexpr int EPOCHS_APART = 5000;
 
 struct lasts {
     VEC(struct fork) list;

@@ -6,7 +6,7 @@
 
 #include "coord/database/point_file.h"
 
-#define BROKERS_ASKED 5 /* each lost machine costs a timeout */
+constexpr int BROKERS_ASKED = 5; /* each lost machine costs a timeout */
 
 int former_find(const struct restore_options *options, const char *path, const char *cluster_id,
                 char address[FORMER_ADDRESS_SIZE])

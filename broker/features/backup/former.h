@@ -6,7 +6,7 @@
 
 #include "broker/features/backup/restore.h"
 
-#define FORMER_ADDRESS_SIZE 280
+constexpr int FORMER_ADDRESS_SIZE = 280;
 
 /* Asks the brokers that the metadata in `path` names, unless the options say what becomes of the
  * store. `address` gets one that answers, or "". Failures are printed. */

@@ -7,9 +7,9 @@
 #include "proto/base/crc32c.h"
 #include "proto/text/progress.h"
 
-#define TURN_BYTES    (256 << 20) /* so much is read in each run, even if it is all */
-#define AT_ONCE       32
-#define AT_ONCE_BYTES (64 << 20)
+constexpr int TURN_BYTES = 256 << 20; /* so much is read in each run, even if it is all */
+constexpr int AT_ONCE = 32;
+constexpr int AT_ONCE_BYTES = 64 << 20;
 
 struct follower {
     struct manifest_piece is;

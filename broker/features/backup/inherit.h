@@ -12,5 +12,5 @@
 
 /* Whether the backup with this number reads all of an old tail. Among any INHERIT_TURNS backups in
  * a row, one does. `bytes` is the size of all old tails. */
-#define INHERIT_TURNS 8
+constexpr int INHERIT_TURNS = 8;
 bool inherit_reads_all(int64_t tail_id, int64_t number, int64_t bytes);

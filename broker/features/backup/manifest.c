@@ -3,8 +3,8 @@
 
 #include "proto/wire.h"
 
-#define HEAD_SIZE  16
-#define ENTRY_SIZE (8 + PIECE_SIZE)
+constexpr int HEAD_SIZE = 16;
+constexpr int ENTRY_SIZE = 8 + PIECE_SIZE;
 
 enum manifest_lack manifest_lack_of(struct slice bytes)
 {

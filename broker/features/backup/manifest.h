@@ -55,7 +55,7 @@ int64_t manifest_end_of(const struct point_log *log);
 /* Such as "had no leader". */
 const char *manifest_lack_text(enum manifest_lack lack);
 /* A number that names the piece. */
-#define MANIFEST_NO_LINK 1
+constexpr int MANIFEST_NO_LINK = 1;
 int64_t manifest_link(const struct manifest_piece *p);
 int64_t manifest_last_link(const struct manifest *m);
 /* `tails` is from manifest_tails(). */

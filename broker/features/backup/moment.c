@@ -9,7 +9,7 @@
 #include "broker/features/backup/manifest.h"
 #include "proto/base/time_text.h"
 
-#define DAMAGED_MAX 3 /* points in a row; more look like a wrong key */
+constexpr int DAMAGED_MAX = 3; /* points in a row; more look like a wrong key */
 
 /* --- Which cluster --- */
 

@@ -38,7 +38,7 @@ void place_of_log(const char *dir, const struct backup_log *log, char path[FS_PA
 int place_report(int err, const char *verb, const char *path);
 
 /* Creates a folder for temporary files, for its owner only. `parent` NULL: in TMPDIR. */
-#define SCRATCH_SIZE (FS_PATH_MAX - 64)
+constexpr int SCRATCH_SIZE = FS_PATH_MAX - 64;
 [[nodiscard]] int scratch_make(const char *parent, char dir[SCRATCH_SIZE]);
 /* Removes it with its files, unless `dir` is "". */
 void scratch_remove(char dir[SCRATCH_SIZE]);

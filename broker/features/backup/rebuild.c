@@ -15,9 +15,9 @@
 #include "proto/text/progress.h"
 #include "replication/log/files/partition_metadata.h"
 
-#define SEGMENT_BYTES   (256 << 20)
-#define WRITE_BYTES     (256 << 10)
-#define LEADER_EPOCH_AT 12 /* in a batch, before what its checksum covers */
+constexpr int SEGMENT_BYTES = 256 << 20;
+constexpr int WRITE_BYTES = 256 << 10;
+constexpr int LEADER_EPOCH_AT = 12; /* in a batch, before what its checksum covers */
 
 struct building {
     struct rebuild *r;

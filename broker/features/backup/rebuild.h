@@ -58,5 +58,5 @@ void rebuild_add_newer(struct rebuild *r, struct stored *s, int64_t generation);
                                 const char *dir);
 
 /* Appends a batch without records for these offsets. */
-#define FILLER_OFFSETS_MAX (1 << 30)
+constexpr int FILLER_OFFSETS_MAX = 1 << 30;
 void rebuild_filler(struct buffer *out, int64_t offset, int64_t end_offset, int32_t leader_epoch);

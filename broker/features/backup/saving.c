@@ -13,10 +13,10 @@
 #include "proto/base/rng.h"
 #include "proto/text/progress.h"
 
-#define TAIL_BYTES (16 << 20)
+constexpr int TAIL_BYTES = 16 << 20;
 /* A tail stays as long as any of its records does. So only small amounts of topics share one. */
-#define SHARED_BYTES (256 << 10)
-#define POINTS_TRIED 3 /* more that cannot be read look like another key */
+constexpr int SHARED_BYTES = 256 << 10;
+constexpr int POINTS_TRIED = 3; /* more that cannot be read look like another key */
 
 static int report(const struct saving *s, const struct store_call *call)
 {

@@ -6,7 +6,7 @@
 #include "broker/features/backup/stored.h"
 #include "proto/records.h"
 
-#define SAVING_UPLOADS 4
+constexpr int SAVING_UPLOADS = 4;
 
 struct saved_log {
     struct piece_key key;

@@ -11,7 +11,7 @@
 #include "proto/base/order.h"
 #include "proto/text/progress.h"
 
-#define LISTS_AT_ONCE 32
+constexpr int LISTS_AT_ONCE = 32;
 
 static void hands_call(void *arg, enum store_op op, struct store_call *calls, int count)
 {

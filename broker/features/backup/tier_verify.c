@@ -11,7 +11,7 @@
 #include "coord/quorum/quorum.h"
 #include "proto/text/progress.h"
 
-#define TRIES 5
+constexpr int TRIES = 5;
 
 /* The cluster runs, and may delete a point while it is checked. */
 static int check_point(struct heads *w, const struct config *c, const struct point_file *file)

@@ -18,9 +18,9 @@
 #include "coord/image/topic_name.h"
 #include "proto/text/names.h"
 
-#define VALUE_MAX    4000
-#define LIMIT_MS_MAX 3600000
-#define TURN_MS_MAX  90000 /* the request waits meanwhile */
+constexpr int VALUE_MAX = 4000;
+constexpr int LIMIT_MS_MAX = 3600000;
+constexpr int TURN_MS_MAX = 90000; /* the request waits meanwhile */
 
 struct action {
     struct mirror_task *task;

@@ -13,12 +13,12 @@ static bool allows(const struct metadata_topic_result *topic, enum acl_operation
            (topic->topic_authorized_operations & 1 << operation) != 0;
 }
 
-#define SAMPLE_BYTES  16384      /* of each partition */
-#define SAMPLES_BYTES (16 << 20) /* of a broker */
+constexpr int SAMPLE_BYTES = 16384;     /* of each partition */
+constexpr int SAMPLES_BYTES = 16 << 20; /* of a broker */
 
-#define LATEST         (-1)
-#define EARLIEST       (-2)
-#define EARLIEST_LOCAL (-4)
+constexpr int LATEST = -1;
+constexpr int EARLIEST = -2;
+constexpr int EARLIEST_LOCAL = -4;
 
 struct chosen {
     const struct metadata_topic_result *topic;

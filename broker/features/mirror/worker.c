@@ -14,13 +14,13 @@
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 
-#define OFFSETS_MS       1000
-#define WAITING_MS       200  /* while a group waits to join */
-#define SILENT_MS        3000 /* without a whole copy of the offsets */
-#define BREATH_US        10000
-#define TOPICS_MS        5000
-#define LOOK_MS          500 /* whether this node has become the active controller */
-#define SETTINGS_AT_ONCE 500 /* topics in one round */
+constexpr int OFFSETS_MS = 1000;
+constexpr int WAITING_MS = 200; /* while a group waits to join */
+constexpr int SILENT_MS = 3000; /* without a whole copy of the offsets */
+constexpr int BREATH_US = 10000;
+constexpr int TOPICS_MS = 5000;
+constexpr int LOOK_MS = 500;          /* whether this node has become the active controller */
+constexpr int SETTINGS_AT_ONCE = 500; /* topics in one round */
 
 static struct slice first_problem(const struct worker *w)
 {

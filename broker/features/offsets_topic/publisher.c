@@ -10,13 +10,13 @@
 #include "proto/base/logging.h"
 #include "replication/replicas/reads/whole_reads.h"
 
-#define CHANGED_BYTES_MAX (4 << 20) /* of noted ids; beyond it all groups are compared */
-#define ENTRY_BYTES       64        /* what a map needs beside a key */
-#define PIECE_BYTES       (1 << 20) /* of one read */
-#define BATCH_BYTES       (512 << 10)
-#define PAUSE_MS          100 /* at least, between two rounds */
-#define RETRY_MS          1000
-#define IDLE_MS           3600000
+constexpr int CHANGED_BYTES_MAX = 4 << 20; /* of noted ids; beyond it all groups are compared */
+constexpr int ENTRY_BYTES = 64;            /* what a map needs beside a key */
+constexpr int PIECE_BYTES = 1 << 20;       /* of one read */
+constexpr int BATCH_BYTES = 512 << 10;
+constexpr int PAUSE_MS = 100; /* at least, between two rounds */
+constexpr int RETRY_MS = 1000;
+constexpr int IDLE_MS = 3600000;
 
 /* Which groups may differ from the topic. */
 struct changed {

@@ -6,9 +6,9 @@
 #include "coord/groups/consumer/group_embedded.h"
 #include "proto/wire.h"
 
-#define KEY_OFFSET    1
-#define KEY_GROUP     2
-#define VALUE_VERSION 3
+constexpr int KEY_OFFSET = 1;
+constexpr int KEY_GROUP = 2;
+constexpr int VALUE_VERSION = 3;
 
 static struct slice taken(struct rows *rows, struct buffer *b)
 {

@@ -5,7 +5,7 @@
 #include "coord/image/level.h"
 #include "proto/base/utf8.h"
 
-#define REPLACEMENT 0xfffd
+constexpr int REPLACEMENT = 0xfffd;
 
 /* Everything can be written again from the metadata, so any replica may lead, also alone. */
 static const char *const SETTINGS[][2] = {{"cleanup.policy", "compact"},

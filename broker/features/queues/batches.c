@@ -6,7 +6,7 @@
 #include "proto/base/order.h"
 #include "replication/queues/share_trim.h"
 
-#define SMALL_BATCH_BYTES 2048
+constexpr int SMALL_BATCH_BYTES = 2048;
 
 static void aborted_add(void *arg, int64_t producer_id, int64_t first_offset)
 {

@@ -6,7 +6,7 @@
 #include "replication/queues/share_take.h"
 #include "replication/replicas/reads/reads.h"
 
-#define BATCHES_WINDOW_BYTES 8192
+constexpr int BATCHES_WINDOW_BYTES = 8192;
 
 struct batches_aborted_txn {
     int64_t producer_id, first_offset;

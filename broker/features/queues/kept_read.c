@@ -3,7 +3,7 @@
 
 #include <stdatomic.h>
 
-#define KEPT_MS 100
+constexpr int KEPT_MS = 100;
 
 struct shared_range {
     atomic_int refs;

@@ -4,7 +4,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 
-#define APART_MS 60000
+constexpr int APART_MS = 60000;
 
 int64_t losses_due_ms(const struct queue *q)
 {

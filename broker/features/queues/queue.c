@@ -4,11 +4,11 @@
 #include "broker/features/queues/state/folder_work.h"
 #include "proto/base/clock.h"
 
-#define PAYER          "share group "
-#define STORED_WAIT_MS 15000 /* shorter than the clients' timeouts */
-#define LEAVE_MS       1000
-#define RETRY_MS       100
-#define UNCHARGED_MAX  (16 << 10) /* bytes of a queue */
+#define PAYER "share group "
+constexpr int STORED_WAIT_MS = 15000; /* shorter than the clients' timeouts */
+constexpr int LEAVE_MS = 1000;
+constexpr int RETRY_MS = 100;
+constexpr int UNCHARGED_MAX = 16 << 10; /* bytes of a queue */
 
 enum caller_state { CALLER_RUNS, CALLER_PARKED, CALLER_WOKEN };
 

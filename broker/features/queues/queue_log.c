@@ -8,11 +8,11 @@
 #include "replication/queues/share_trim.h"
 #include "replication/replicas/read_check.h"
 
-#define START_WAIT_MS  3000
-#define READS_MAX      8 /* of one take; others get a turn then */
-#define READ_FETCHES   4 /* a read is large enough for about so many */
-#define READ_BYTES_MIN ((int64_t)128 << 10)
-#define TIER_LOOK_MS   10
+constexpr int START_WAIT_MS = 3000;
+constexpr int READS_MAX = 8;    /* of one take; others get a turn then */
+constexpr int READ_FETCHES = 4; /* a read is large enough for about so many */
+constexpr int64_t READ_BYTES_MIN = (int64_t)128 << 10;
+constexpr int TIER_LOOK_MS = 10;
 
 struct replica *queue_replica(const struct queue *q)
 {

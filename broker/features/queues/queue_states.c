@@ -20,12 +20,12 @@
 #include "replication/queues/state_claim.h"
 #include "replication/replicas/reads/reads.h"
 
-#define CALL_BYTES   (1 << 20) /* a call takes no further claim after this size */
-#define RETRY_MS     10        /* it doubles with each failure */
-#define RETRY_MS_MAX 250
-#define PATIENCE_MS  3000 /* a sender that fails for longer is logged */
-#define COMMAND_MS   5000
-#define TEND_MS      500 /* at least, between two commands that do not change the image */
+constexpr int CALL_BYTES = 1 << 20; /* a call takes no further claim after this size */
+constexpr int RETRY_MS = 10;        /* it doubles with each failure */
+constexpr int RETRY_MS_MAX = 250;
+constexpr int PATIENCE_MS = 3000; /* a sender that fails for longer is logged */
+constexpr int COMMAND_MS = 5000;
+constexpr int TEND_MS = 500; /* at least, between two commands that do not change the image */
 
 struct sender {
     struct queue_states *states;

@@ -6,10 +6,10 @@
 #include "coord/image/image_shares.h"
 #include "proto/base/clock.h"
 
-#define ANSWER_MS  1200
-#define LOADING_MS 1200 /* no further round begins after this time */
-#define AGAIN_MS   40
-#define NAMED_MAX  16 /* for more groups it is cheaper to ask for all */
+constexpr int ANSWER_MS = 1200;
+constexpr int LOADING_MS = 1200; /* no further round begins after this time */
+constexpr int AGAIN_MS = 40;
+constexpr int NAMED_MAX = 16; /* for more groups it is cheaper to ask for all */
 
 struct queue_stats {
     struct arena *arena;

@@ -4,8 +4,8 @@
 #include "proto/base/logging.h"
 #include "replication/replicas/read_check.h"
 
-#define LOOK_BYTES (1 << 20)
-#define NOTES_MAX  (8 * SHARE_LOOK_RECORDS) /* a larger batch is read in parts */
+constexpr int LOOK_BYTES = 1 << 20;
+constexpr int NOTES_MAX = 8 * SHARE_LOOK_RECORDS; /* a larger batch is read in parts */
 
 bool queue_has_work(const struct queue *q)
 {

@@ -11,7 +11,7 @@
 #include "coord/image/queue_holds.h"
 #include "proto/base/clock.h"
 
-#define SYNC_MS    100 /* a queue that was fenced is loaded again after this time */
+constexpr int SYNC_MS = 100; /* a queue that was fenced is loaded again after this time */
 #define ALL_PHASES (~0u)
 
 /* State epochs are never given out twice, but the rows of one command share theirs. */

@@ -23,7 +23,7 @@ void why_queue(struct why *w, struct slice name, const void *found);
 
 /* --- Figures. Any thread; they do not wait. --- */
 
-#define QUEUE_WHY_SIZE 400
+constexpr int QUEUE_WHY_SIZE = 400;
 
 struct queue_figures {
     struct slice group; /* in the arena */

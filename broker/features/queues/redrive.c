@@ -7,7 +7,7 @@
 
 /* A shorter turn would end while a step waits for a leader. A longer one would keep the next
  * redrive out for longer after a command was killed. */
-#define TURN_MS 30000
+constexpr int TURN_MS = 30000;
 
 struct redriving {
     struct queue_wait wait;

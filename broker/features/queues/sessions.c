@@ -1,7 +1,7 @@
 /* The table of share sessions. */
 #include "broker/features/queues/sessions.h"
 
-#define SESSION_BYTES 256 /* with its entry in the table */
+constexpr int SESSION_BYTES = 256; /* with its entry in the table */
 
 struct session {
     struct buffer key; /* the member's size, the member, the group */

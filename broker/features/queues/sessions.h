@@ -10,8 +10,8 @@
 #include "broker/features/queues/queue.h"
 #include "proto/base/budget.h"
 
-#define SESSION_EPOCH_OPEN  0
-#define SESSION_EPOCH_CLOSE (-1)
+constexpr int SESSION_EPOCH_OPEN = 0;
+constexpr int SESSION_EPOCH_CLOSE = -1;
 
 struct sessions;
 

@@ -3,10 +3,10 @@
 #include "broker/features/queues/queue_internal.h"
 #include "proto/base/clock.h"
 
-#define LATER_MS       10000
-#define APART_MS       500 /* between two commands */
-#define SUBMIT_MS      5000
-#define STARTS_AT_ONCE 10000
+constexpr int LATER_MS = 10000;
+constexpr int APART_MS = 500; /* between two commands */
+constexpr int SUBMIT_MS = 5000;
+constexpr int STARTS_AT_ONCE = 10000;
 
 enum { NOTE_NONE, NOTE_LATER, NOTE_SOON };
 

@@ -6,9 +6,9 @@
 #include "broker/features/queues/queue_internal.h"
 #include "broker/features/queues/sessions.h"
 
-#define ANSWER_MS    1500
-#define AGAIN_MS     3
-#define AGAIN_MS_MAX 100
+constexpr int ANSWER_MS = 1500;
+constexpr int AGAIN_MS = 3;
+constexpr int AGAIN_MS_MAX = 100;
 
 /* The last that is known of a broker. */
 struct report {

@@ -7,7 +7,7 @@
 #include "coord/image/queue_holds.h"
 #include "proto/text/queue_sums.h"
 
-#define OLD_MS 300000
+constexpr int OLD_MS = 300000;
 
 const struct log_rule QUEUES_LOG_EVENTS[] = {
     /* The names of topics are left out, because everybody who may see the group sees these. */

@@ -16,8 +16,8 @@
 #include "proto/base/logging.h"
 #include "proto/handover.h"
 
-#define LOOK_US 10000
-#define TELL_MS 1000
+constexpr int LOOK_US = 10000;
+constexpr int TELL_MS = 1000;
 
 bool queue_yields(const struct queue *q)
 {

@@ -10,10 +10,10 @@
 #include "broker/observe/events/events.h"
 #include "proto/base/clock.h"
 
-#define COMMAND_TIMEOUT_MS 10000
-#define CALL_TIMEOUT_MS    30000 /* after this, no route begins */
-#define JOIN_WAIT_MS       20000 /* shorter than the clients' timeouts */
-#define JOIN_LOOK_US       20000
+constexpr int COMMAND_TIMEOUT_MS = 10000;
+constexpr int CALL_TIMEOUT_MS = 30000; /* after this, no route begins */
+constexpr int JOIN_WAIT_MS = 20000;    /* shorter than the clients' timeouts */
+constexpr int JOIN_LOOK_US = 20000;
 
 void registry_call_init(struct registry_call *c)
 {

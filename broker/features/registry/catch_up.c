@@ -2,7 +2,7 @@
  * under way at a time, however many clients ask for unknown ids. */
 #include "broker/features/registry/registry_internal.h"
 
-#define TIMEOUT_MS 5000
+constexpr int TIMEOUT_MS = 5000;
 
 struct catch_up {
     struct list link;

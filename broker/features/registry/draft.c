@@ -8,7 +8,7 @@
 #include "proto/base/order.h"
 #include "proto/wire.h"
 
-#define NAME_SIZE_MAX 1024
+constexpr int NAME_SIZE_MAX = 1024;
 
 ORDER_BY(by_name, struct command_reference, name)
 

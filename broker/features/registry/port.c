@@ -9,9 +9,9 @@
 #include "broker/features/registry/call.h"
 #include "proto/base/logging.h"
 
-#define MEDIA_TYPE      "application/vnd.schemaregistry.v1+json"
-#define BODY_BYTES_MAX  (4 * SCHEMA_TEXT_MAX) /* with escapes and references */
-#define UNCHARGED_BYTES 8192
+#define MEDIA_TYPE "application/vnd.schemaregistry.v1+json"
+constexpr int BODY_BYTES_MAX = 4 * SCHEMA_TEXT_MAX; /* with escapes and references */
+constexpr int UNCHARGED_BYTES = 8192;
 /* Nobody can register these in the public DNS, or a name without a dot. */
 #define PRIVATE_HOSTS "*.svc,*.local,*.internal,*.localhost,"
 

@@ -1,8 +1,8 @@
 /* Brings a schema's metadata into its stored form, and counts its stamp up. */
 #include "broker/features/registry/properties.h"
 
-#define METADATA_BYTES_MAX (64 << 10)
-#define STAMP              "confluent:version"
+constexpr int METADATA_BYTES_MAX = 64 << 10;
+#define STAMP "confluent:version"
 
 static int by_text(const void *a, const void *b)
 {

@@ -2,7 +2,7 @@
 #include "broker/features/registry/routes.h"
 #include "proto/formats/guid.h"
 
-#define UNCHARGED_BYTES 16384
+constexpr int UNCHARGED_BYTES = 16384;
 
 bool decision_charge(struct decision *d)
 {

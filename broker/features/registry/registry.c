@@ -6,10 +6,10 @@
 
 #include <unistd.h>
 
-#define READERS      (DOORS_WAITERS_MAX + 4)
-#define PARSERS      4
-#define COMPARERS    4
-#define STOP_LOOK_US 2000
+constexpr int READERS = DOORS_WAITERS_MAX + 4;
+constexpr int PARSERS = 4;
+constexpr int COMPARERS = 4;
+constexpr int STOP_LOOK_US = 2000;
 
 bool registry_is_on(const struct registry *r)
 {

@@ -6,7 +6,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 
-#define REFUSAL_EVERY_MS 600000
+constexpr int REFUSAL_EVERY_MS = 600000;
 
 enum acl_resource registry_resource_of(struct slice subject, struct slice *name)
 {

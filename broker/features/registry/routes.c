@@ -8,9 +8,9 @@
 #include "proto/base/utf8.h"
 #include "proto/text/text_file.h"
 
-#define BODY_MEMORY_MAX (16 << 20)
-#define BODY_DEPTH_MAX  32
-#define MESSAGE_SIZE    8192
+constexpr int BODY_MEMORY_MAX = 16 << 20;
+constexpr int BODY_DEPTH_MAX = 32;
+constexpr int MESSAGE_SIZE = 8192;
 
 static const struct registry_route {
     const char *method, *pattern;

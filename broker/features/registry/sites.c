@@ -5,7 +5,7 @@
 #include "coord/image/image_list.h"
 #include "coord/image/schema_mirror.h"
 
-#define ANSWERS_BYTES (4 << 20) /* no further path is answered after so many */
+constexpr int ANSWERS_BYTES = 4 << 20; /* no further path is answered after so many */
 
 int64_t registry_stamp(const struct registry *r, const struct image *img)
 {

@@ -5,7 +5,7 @@
 #include "coord/image/schema_mirror.h"
 #include "proto/base/clock.h"
 
-#define BYTES_PER_STEP 4 /* of a parsed schema: parsing takes time, too */
+constexpr int BYTES_PER_STEP = 4; /* of a parsed schema: parsing takes time, too */
 
 /* --- Compatibility --- */
 

@@ -6,8 +6,8 @@
 
 #include "broker/core/access/oauth/form.h"
 
-#define TREE_BYTES_MAX (128 << 20)
-#define NO_REGISTRY    "Is this the address of a schema registry?"
+constexpr int TREE_BYTES_MAX = 128 << 20;
+#define NO_REGISTRY "Is this the address of a schema registry?"
 
 struct slice sr_text(const struct json *map, const char *key)
 {

@@ -3,11 +3,11 @@
 
 #include "proto/formats/envelope.h"
 
-#define SR_OK        200
-#define SR_NO_LOGIN  401
-#define SR_FORBIDDEN 403
-#define SR_NOT_FOUND 404
-#define SR_UNUSABLE  422 /* also for an answer that is not understood */
+constexpr int SR_OK = 200;
+constexpr int SR_NO_LOGIN = 401;
+constexpr int SR_FORBIDDEN = 403;
+constexpr int SR_NOT_FOUND = 404;
+constexpr int SR_UNUSABLE = 422; /* also for an answer that is not understood */
 
 struct sr_request {
     const char *method, *path; /* the path begins with a slash, and has the query */

@@ -7,12 +7,12 @@
 #include "proto/base/logging.h"
 #include "proto/base/map.h"
 
-#define TIMEOUT_MS     3000
-#define FOUND_MS       60000
-#define FAILED_MS      5000
-#define KEPT_BYTES_MAX (16 << 20)
-#define ENTRY_BYTES    256
-#define EVERY_PATH     SLICE("*")
+constexpr int TIMEOUT_MS = 3000;
+constexpr int FOUND_MS = 60000;
+constexpr int FAILED_MS = 5000;
+constexpr int KEPT_BYTES_MAX = 16 << 20;
+constexpr int ENTRY_BYTES = 256;
+#define EVERY_PATH SLICE("*")
 
 struct kept {
     int status;

@@ -3,9 +3,9 @@
 
 #include "proto/text/names.h"
 
-#define CONTENTS_BYTES_MAX ((size_t)2 << 30)
-#define DELETED_ALREADY    40406
-#define RESERVED_IDS       100000
+constexpr size_t CONTENTS_BYTES_MAX = (size_t)2 << 30;
+constexpr int DELETED_ALREADY = 40406;
+constexpr int RESERVED_IDS = 100000;
 
 /* These change what clients get, or what may be registered. */
 static const char OTHER_SETTINGS[] =

@@ -6,8 +6,8 @@
 #include "proto/base/thread.h"
 #include "proto/base/vec.h"
 
-#define HELPERS_MAX      7
-#define PATHS_PER_HELPER 16
+constexpr int HELPERS_MAX = 7;
+constexpr int PATHS_PER_HELPER = 16;
 
 struct fetching {
     struct sr_client client;

@@ -9,9 +9,9 @@
 #include "proto/base/vec.h"
 #include "proto/records.h"
 
-#define KNOWN_BYTES_MAX (64 << 20)
-#define MISSES_MAX      32
-#define MISSES_MS       10000
+constexpr int KNOWN_BYTES_MAX = 64 << 20;
+constexpr int MISSES_MAX = 32;
+constexpr int MISSES_MS = 10000;
 
 static const char *const HEADERS[SR_PARTS] = {ENVELOPE_KEY_HEADER, ENVELOPE_VALUE_HEADER};
 static const char *const SUFFIXES[SR_PARTS] = {"-key", "-value"};

@@ -10,8 +10,8 @@
 #include "proto/text/names.h"
 #include "proto/text/text_file.h"
 
-#define PREFIX   "schema.registry."
-#define PAUSE_MS 250
+#define PREFIX "schema.registry."
+constexpr int PAUSE_MS = 250;
 
 /* These may also stand without the prefix. */
 static const char LOGIN_KEYS[] = "basic.auth.credentials.source,basic.auth.user.info,"

@@ -4,10 +4,10 @@
 #include "proto/base/map.h"
 #include "proto/formats/imports.h"
 
-#define IMPORTS_DEPTH_MAX 100
-#define IMPORTS_BYTES_MAX (16 << 20)
-#define SUBJECTS_MAX      1000000
-#define WHOLE_LIST_MAX    99 /* no registry cuts a list that is so short */
+constexpr int IMPORTS_DEPTH_MAX = 100;
+constexpr int IMPORTS_BYTES_MAX = 16 << 20;
+constexpr int SUBJECTS_MAX = 1000000;
+constexpr int WHOLE_LIST_MAX = 99; /* no registry cuts a list that is so short */
 
 struct slice sr_context_of(struct slice subject)
 {

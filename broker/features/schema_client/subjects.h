@@ -4,7 +4,7 @@
 #include "broker/features/schema_client/client.h"
 #include "proto/formats/schema.h"
 
-#define SR_LATEST (-1)
+constexpr int SR_LATEST = -1;
 
 struct sr_reference {
     struct slice name, subject;

@@ -13,9 +13,9 @@
 #include "replication/tier/marks.h"
 #include "replication/tier/restore_points.h"
 
-#define AGAIN_MS_MIN       1000 /* an upload may arrive after its topic's objects were deleted */
-#define VERIFY_MS_MIN      60000
-#define VERIFIES_PER_DELAY 4 /* so that a copy is found before it deletes anything */
+constexpr int AGAIN_MS_MIN = 1000; /* an upload may arrive after its topic's objects were deleted */
+constexpr int VERIFY_MS_MIN = 60000;
+constexpr int VERIFIES_PER_DELAY = 4; /* so that a copy is found before it deletes anything */
 
 struct chore {
     struct tiers *t;

@@ -14,10 +14,11 @@
 #include "replication/tier/marks.h"
 #include "replication/tier/tail.h"
 
-#define TAILS_PER_POINT 6
-#define TAIL_BYTES      (256 << 20)
-#define PATIENCE_MS     5000 /* metadata waits this much longer than an interval for its tails */
-#define TELL_MS         60000
+constexpr int TAILS_PER_POINT = 6;
+constexpr int TAIL_BYTES = 256 << 20;
+constexpr int PATIENCE_MS =
+    5000; /* metadata waits this much longer than an interval for its tails */
+constexpr int TELL_MS = 60000;
 
 struct restore_points {
     struct tiers *t;

@@ -11,7 +11,7 @@
 #include "proto/base/order.h"
 #include "replication/tier/garbage.h"
 
-#define STORE_JOBS_MAX 4 /* half of the workers; retention must not wait behind them */
+constexpr int STORE_JOBS_MAX = 4; /* half of the workers; retention must not wait behind them */
 
 struct slot_key {
     struct uuid topic_id;

@@ -21,14 +21,14 @@
 #include "replication/replicas/reads/tier_reads.h"
 
 #define CACHE_FOLDER "tier-cache"
-#define COMMIT_MS    5000
-#define TEND_MS      2000
-#define WORKERS      8
-#define RETRY_MS     250
-#define RETRY_MS_MAX 10000
-#define TELL_MS      60000 /* between two log lines about a store that stays down */
-#define PAUSE_US     2000  /* after each check, and four times its duration */
-#define PAUSE_US_MAX 500000
+constexpr int COMMIT_MS = 5000;
+constexpr int TEND_MS = 2000;
+constexpr int WORKERS = 8;
+constexpr int RETRY_MS = 250;
+constexpr int RETRY_MS_MAX = 10000;
+constexpr int TELL_MS = 60000; /* between two log lines about a store that stays down */
+constexpr int PAUSE_US = 2000; /* after each check, and four times its duration */
+constexpr int PAUSE_US_MAX = 500000;
 
 /* --- The hands of jobs --- */
 

@@ -12,7 +12,7 @@
 #include "proto/base/work_queue.h"
 #include "replication/replicas/shelf.h"
 
-#define BROKER_MS 8000
+constexpr int BROKER_MS = 8000;
 
 /* It is in the request's arena. */
 struct census {

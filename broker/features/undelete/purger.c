@@ -17,13 +17,13 @@
 #include "proto/base/work_queue.h"
 #include "replication/replicas/shelf.h"
 
-#define PURGES_MAX   500 /* in one turn */
-#define PURGE_MS     10000
-#define UNTIL_MS_MAX 253402300799000 /* the last second with a year of four digits */
+constexpr int PURGES_MAX = 500; /* in one turn */
+constexpr int PURGE_MS = 10000;
+constexpr int64_t UNTIL_MS_MAX = 253402300799000; /* the last second with a year of four digits */
 /* A disk runs short when less than a tenth of it is free, and less than this. */
-#define SHORT_BYTES ((int64_t)4 << 30)
+constexpr int64_t SHORT_BYTES = (int64_t)4 << 30;
 /* Less is not worth the end of a topic whose other records are in the store. */
-#define TIERED_BYTES_MIN (1 << 20)
+constexpr int TIERED_BYTES_MIN = 1 << 20;
 
 static const struct timeval TURN = {.tv_sec = 1};
 

@@ -5,7 +5,7 @@
 #include "proto/base/map.h"
 #include "proto/base/vec.h"
 
-#define NAMED_MAX 10
+constexpr int NAMED_MAX = 10;
 
 /* --- Replicas --- */
 

@@ -5,8 +5,8 @@
 #include "proto/base/utf8.h"
 #include "proto/formats/guid.h"
 
-#define MESSAGE_BYTES_MAX  1024
-#define MESSAGES_BYTES_MAX (256 << 10) /* of a request; later records get a short one */
+constexpr int MESSAGE_BYTES_MAX = 1024;
+constexpr int MESSAGES_BYTES_MAX = 256 << 10; /* of a request; later records get a short one */
 
 static const char *const PART_NAMES[PARTS] = {"key", "value"};
 

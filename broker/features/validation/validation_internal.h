@@ -5,7 +5,7 @@
 #include "broker/features/validation/validation.h"
 #include "proto/base/map.h"
 
-#define ACCEPTED_SLOTS 8
+constexpr int ACCEPTED_SLOTS = 8;
 
 /* A schema that was found in the right subject. Most records have that of the one before. */
 struct accepted_schema {

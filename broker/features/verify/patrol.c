@@ -17,11 +17,11 @@
 #include "proto/base/rng.h"
 #include "proto/comparison.h"
 
-#define FIRST_MS   3600000
-#define AGAIN_MS   600000
-#define REST_MS    1000 /* at least, between two passes */
-#define BETWEEN_MS 10   /* two partitions */
-#define ANSWER_MS  60000
+constexpr int FIRST_MS = 3600000;
+constexpr int AGAIN_MS = 600000;
+constexpr int REST_MS = 1000;  /* at least, between two passes */
+constexpr int BETWEEN_MS = 10; /* two partitions */
+constexpr int ANSWER_MS = 60000;
 
 struct place {
     struct uuid topic_id;

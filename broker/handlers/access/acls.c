@@ -10,9 +10,9 @@
 
 #define NO_AUTHORIZER SLICE("ACLs are off: authorizer.class.name is not set on this broker")
 
-#define ACLS_MAX 10000 /* that one request may create or delete, as in Kafka */
+constexpr int ACLS_MAX = 10000; /* that one request may create or delete, as in Kafka */
 /* Most ACLs that one request may look at, because other clients wait for this thread. */
-#define LOOKS_MAX 20000000
+constexpr int LOOKS_MAX = 20000000;
 
 /* A field that is 0 stands for "unknown". Kafka closes the connection then. */
 static bool has_zero(uint8_t resource, uint8_t pattern, uint8_t operation, uint8_t permission)

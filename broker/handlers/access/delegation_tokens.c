@@ -11,10 +11,10 @@
 #include "coord/metadata/command.h"
 #include "proto/base/rng.h"
 
-#define USER            SLICE("User")
-#define NAMES_BYTES_MAX 4096 /* of a token's owner and renewers together */
-#define RENEWERS_MAX    32
-#define OWNERS_MAX      100 /* that one request asks about */
+#define USER SLICE("User")
+constexpr int NAMES_BYTES_MAX = 4096; /* of a token's owner and renewers together */
+constexpr int RENEWERS_MAX = 32;
+constexpr int OWNERS_MAX = 100; /* that one request asks about */
 
 static struct slice user_of(const struct request *req)
 {

@@ -17,7 +17,7 @@
 #include "broker/web_port.h"
 #include "coord/image/level.h"
 
-#define BROKER_MS 3000
+constexpr int BROKER_MS = 3000;
 
 /* One pass over all connections. It is in the request's arena. */
 struct closing {

@@ -4,7 +4,7 @@
 
 #include "broker/core/requests/request.h"
 
-#define NO_CONTROLLER -1
+constexpr int NO_CONTROLLER = -1;
 
 /* Returns a broker that serves: the quorum's leader, or else this node, or else any other one. */
 int32_t controller_told(const struct request *req);

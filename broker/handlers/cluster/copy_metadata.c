@@ -18,10 +18,10 @@
 #include "proto/base/clock.h"
 #include "replication/replicas/cleaner_pause.h"
 
-#define PART_BYTES         (1 << 20)
-#define PURGES_WAIT_MS_MAX 10000
-#define PAUSE_MS_MAX       60000
-#define PEER_MS            3000 /* a frozen broker delays a backup by so long */
+constexpr int PART_BYTES = 1 << 20;
+constexpr int PURGES_WAIT_MS_MAX = 10000;
+constexpr int PAUSE_MS_MAX = 60000;
+constexpr int PEER_MS = 3000; /* a frozen broker delays a backup by so long */
 
 static bool is_secret(struct slice name)
 {

@@ -3,8 +3,8 @@
 #include "broker/handlers/cluster/controller_told.h"
 #include "broker/node.h"
 
-#define ENDPOINTS_OF_BROKERS     1
-#define ENDPOINTS_OF_CONTROLLERS 2
+constexpr int ENDPOINTS_OF_BROKERS = 1;
+constexpr int ENDPOINTS_OF_CONTROLLERS = 2;
 
 HANDLER(describe_cluster)
 {

@@ -17,7 +17,8 @@
 #include "proto/base/log_levels.h"
 #include "proto/restore_marks.h"
 
-#define AT_ONCE 20 /* more resources than this would occupy a network thread for too long */
+constexpr int AT_ONCE =
+    20; /* more resources than this would occupy a network thread for too long */
 
 static bool asked_for(const struct describe_configs_resource *in, struct slice name)
 {

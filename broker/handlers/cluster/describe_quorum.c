@@ -10,8 +10,8 @@
 #include "broker/node.h"
 #include "proto/base/clock.h"
 
-#define TOPIC       SLICE("__cluster_metadata")
-#define WAIT_MS_MAX 1000
+#define TOPIC SLICE("__cluster_metadata")
+constexpr int WAIT_MS_MAX = 1000;
 
 struct member {
     int32_t node_id;

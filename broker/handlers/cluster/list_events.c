@@ -3,7 +3,7 @@
 #include "broker/observe/why/gather.h"
 #include "proto/text/names.h"
 
-#define LIMIT_DEFAULT 100
+constexpr int LIMIT_DEFAULT = 100;
 
 static void fill(struct gathering *g)
 {

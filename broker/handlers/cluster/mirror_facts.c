@@ -8,7 +8,7 @@
 #include "coord/metadata/txn.h"
 #include "coord/quorum/quorum_mirrors.h"
 
-#define CURRENT_MS 5000
+constexpr int CURRENT_MS = 5000;
 
 struct moment {
     struct arena *arena;

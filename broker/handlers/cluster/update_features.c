@@ -12,8 +12,8 @@
 #include "coord/metadata/command.h"
 #include "proto/client/versions.h"
 
-#define ANSWER_MS             3000
-#define VERSION_WITH_FEATURES 3 /* of ApiVersions */
+constexpr int ANSWER_MS = 3000;
+constexpr int VERSION_WITH_FEATURES = 3; /* of ApiVersions */
 
 enum upgrade_type { UPGRADE = 1, SAFE_DOWNGRADE = 2, UNSAFE_DOWNGRADE = 3 };
 

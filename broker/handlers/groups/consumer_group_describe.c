@@ -4,8 +4,8 @@
 #include "broker/core/requests/access.h"
 #include "broker/node.h"
 
-#define MEMBER_CLASSIC  0
-#define MEMBER_CONSUMER 1
+constexpr int MEMBER_CLASSIC = 0;
+constexpr int MEMBER_CONSUMER = 1;
 
 /* Fills in the partitions by topic. Deleted topics are left out, because they have no name. */
 static void fill_assignment(struct request *req, const struct partition_set *set,

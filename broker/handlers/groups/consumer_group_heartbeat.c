@@ -10,7 +10,7 @@
 #include "proto/base/rng.h"
 #include "proto/text/names.h"
 
-#define VERSION_OWN_ID 1 /* the member creates its own id */
+constexpr int VERSION_OWN_ID = 1; /* the member creates its own id */
 
 static void replied(struct request *req, const struct group_reply *reply)
 {

@@ -3,7 +3,8 @@
 #include "broker/core/requests/access.h"
 #include "broker/node.h"
 
-#define TURN_GROUPS 500 /* each is a read of the database; then other connections have their turn */
+constexpr int TURN_GROUPS =
+    500; /* each is a read of the database; then other connections have their turn */
 
 struct deleting {
     int open;

@@ -3,7 +3,7 @@
 #include "broker/core/requests/access.h"
 #include "broker/node.h"
 
-#define VERSION_NOT_FOUND 6 /* an unknown group is an error (KIP-1043) */
+constexpr int VERSION_NOT_FOUND = 6; /* an unknown group is an error (KIP-1043) */
 
 static void describe(struct request *req, struct slice id, bool operations,
                      struct describe_groups_group *o)

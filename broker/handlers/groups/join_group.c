@@ -5,10 +5,10 @@
 #include "broker/node.h"
 #include "proto/base/rng.h"
 
-#define PROTOCOLS_MAX             1000 /* clients send a few; each is compared with all members */
-#define VERSION_REBALANCE_TIMEOUT 1
-#define VERSION_MEMBER_ID         4 /* a dynamic member first asks for its id (KIP-394) */
-#define VERSION_SKIP_ASSIGNMENT   9
+constexpr int PROTOCOLS_MAX = 1000; /* clients send a few; each is compared with all members */
+constexpr int VERSION_REBALANCE_TIMEOUT = 1;
+constexpr int VERSION_MEMBER_ID = 4; /* a dynamic member first asks for its id (KIP-394) */
+constexpr int VERSION_SKIP_ASSIGNMENT = 9;
 
 static void joined(struct request *req, const struct group_reply *reply)
 {

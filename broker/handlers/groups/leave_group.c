@@ -4,7 +4,7 @@
 #include "broker/core/requests/access.h"
 #include "broker/node.h"
 
-#define VERSION_BATCH 3
+constexpr int VERSION_BATCH = 3;
 
 HANDLER(leave_group)
 {

@@ -5,8 +5,9 @@
 #include "broker/core/requests/access.h"
 #include "broker/node.h"
 
-#define VERSION_GROUP_ERROR 9 /* unknown groups have their own error; member epochs are known */
-#define VERSION_TOPIC_ID    10
+constexpr int VERSION_GROUP_ERROR =
+    9; /* unknown groups have their own error; member epochs are known */
+constexpr int VERSION_TOPIC_ID = 10;
 
 static void committed(struct request *req, void *arg, enum error_code err, struct slice value)
 {

@@ -21,14 +21,15 @@
 /* COORDINATOR_NOT_AVAILABLE would end a Java consumer before version 3.9. */
 #define UNREADABLE ERR_NOT_COORDINATOR
 
-#define HOLD_MS_MAX         3000 /* a broker that hangs is fenced before this time is over */
-#define HOLD_LOOK_MS        20
-#define SINGLE_READS_MAX    1000 /* for more partitions it is faster to read all of the group */
-#define VERSION_GROUP_ERROR 2
-#define VERSION_GROUPS      8
-#define VERSION_TOPIC_ID    10
+constexpr int HOLD_MS_MAX = 3000; /* a broker that hangs is fenced before this time is over */
+constexpr int HOLD_LOOK_MS = 20;
+constexpr int SINGLE_READS_MAX =
+    1000; /* for more partitions it is faster to read all of the group */
+constexpr int VERSION_GROUP_ERROR = 2;
+constexpr int VERSION_GROUPS = 8;
+constexpr int VERSION_TOPIC_ID = 10;
 
-#define LIBRDKAFKA_OFFSET_STORED (-1000)
+constexpr int LIBRDKAFKA_OFFSET_STORED = -1000;
 
 static struct offset_fetch_group_partition none(int32_t index, enum error_code err)
 {

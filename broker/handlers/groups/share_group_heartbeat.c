@@ -7,7 +7,7 @@
 #include "coord/groups/heartbeat_ids.h"
 #include "coord/image/topic_rules.h"
 
-#define MEMBER_ID_MAX 36 /* a UUID as text */
+constexpr int MEMBER_ID_MAX = 36; /* a UUID as text */
 
 static struct share_group_heartbeat_assignment *assignment_of(
     struct arena *arena, const struct group_reply_heartbeat *beat)

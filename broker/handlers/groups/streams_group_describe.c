@@ -3,7 +3,7 @@
 #include "broker/core/requests/access.h"
 #include "broker/node.h"
 
-#define DESCRIPTION_NOT_STORED 1
+constexpr int DESCRIPTION_NOT_STORED = 1;
 
 static bool may_see_names(struct request *req, const struct slice *names, int32_t count)
 {

@@ -17,8 +17,8 @@
 #include "coord/metadata/metadata.h"
 #include "proto/base/rng.h"
 
-#define CREATE_MS 5000
-#define NAMED_MAX 3 /* topics that could not be created, in a status */
+constexpr int CREATE_MS = 5000;
+constexpr int NAMED_MAX = 3; /* topics that could not be created, in a status */
 
 struct beat_state {
     struct streams_heartbeat beat;

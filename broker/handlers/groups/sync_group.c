@@ -3,7 +3,7 @@
 #include "broker/core/requests/access.h"
 #include "broker/node.h"
 
-#define VERSION_PROTOCOL 5 /* from this version on a member must name the protocol */
+constexpr int VERSION_PROTOCOL = 5; /* from this version on a member must name the protocol */
 
 static void synced(struct request *req, const struct group_reply *reply)
 {

@@ -5,7 +5,7 @@
 #include "broker/features/queues/queues.h"
 #include "broker/node.h"
 
-#define OFFSETS_MAX 10000
+constexpr int OFFSETS_MAX = 10000;
 
 static void redriven(void *arg, enum error_code err, int32_t reopened)
 {

@@ -6,7 +6,7 @@
 #include "broker/core/requests/access.h"
 #include "broker/node.h"
 
-#define MEMBER_ID_SIZE_MAX 36
+constexpr int MEMBER_ID_SIZE_MAX = 36;
 
 void share_call_fail(struct request *req, enum error_code err, const char *reason,
                      struct slice *message)

@@ -17,14 +17,14 @@
 #include "broker/node.h"
 #include "proto/base/clock.h"
 
-#define MODE_RECORD_LIMIT 1
-#define LOOK_MS           10   /* between rounds, if nothing will wake the request */
-#define START_LOOK_MS     100  /* the same while a queue's start is stored */
-#define COMING_MS         1000 /* the longest wait beyond its time for a queue that is not there */
-#define NO_ROOM_MS        500  /* until a client without memory may ask again */
-#define PART_BYTES        384  /* about what a partition of the session takes in a request */
-#define TRIM_BYTES        (2 << 20) /* the most that one request reads to trim batches */
-#define LOADS_MAX         16 /* then pages leave as they come, and the round waits for them */
+constexpr int MODE_RECORD_LIMIT = 1;
+constexpr int LOOK_MS = 10;        /* between rounds, if nothing will wake the request */
+constexpr int START_LOOK_MS = 100; /* the same while a queue's start is stored */
+constexpr int COMING_MS = 1000; /* the longest wait beyond its time for a queue that is not there */
+constexpr int NO_ROOM_MS = 500; /* until a client without memory may ask again */
+constexpr int PART_BYTES = 384; /* about what a partition of the session takes in a request */
+constexpr int TRIM_BYTES = 2 << 20; /* the most that one request reads to trim batches */
+constexpr int LOADS_MAX = 16; /* then pages leave as they come, and the round waits for them */
 
 /* A partition of the session. */
 struct part {

@@ -9,9 +9,10 @@
 #include "coord/image/topic_rules.h"
 #include "proto/base/clock.h"
 
-#define TIMEOUT_MS_MIN     1000  /* for the disk: clients that do not wait for replicas send 0 */
-#define BACKUP_WAIT_MS_MAX 10000 /* a third of a client's usual request.timeout.ms */
-#define BACKUP_LOOK_MS     20
+constexpr int TIMEOUT_MS_MIN =
+    1000; /* for the disk: clients that do not wait for replicas send 0 */
+constexpr int BACKUP_WAIT_MS_MAX = 10000; /* a third of a client's usual request.timeout.ms */
+constexpr int BACKUP_LOOK_MS = 20;
 
 static enum error_code check_topic(struct request *req, const struct image_topic *topic)
 {

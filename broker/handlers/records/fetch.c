@@ -33,11 +33,11 @@
 #include "proto/base/clock.h"
 #include "replication/replicas/reads/cold_reads.h"
 
-#define NEW_LOGS_AWAITED 32
-#define LOADS_USUAL      4   /* an index, the first batch, the last one, and the records */
-#define PAUSE_MS_MAX     500 /* for a consumer whose request has no memory to wait in */
-#define CHECK_TURN_BYTES (1 << 20)
-#define PUT_OFF_MS       5 /* until a follower's request looks again at what it has put off */
+constexpr int NEW_LOGS_AWAITED = 32;
+constexpr int LOADS_USUAL = 4;    /* an index, the first batch, the last one, and the records */
+constexpr int PAUSE_MS_MAX = 500; /* for a consumer whose request has no memory to wait in */
+constexpr int CHECK_TURN_BYTES = 1 << 20;
+constexpr int PUT_OFF_MS = 5; /* until a follower's request looks again at what it has put off */
 
 /* Returns a reference, or NULL. */
 static struct replica *replica_of(const struct request *req, const struct fetch_want *w)

@@ -10,12 +10,12 @@
 #include "replication/replicas/reads/cold_reads.h"
 #include "replication/replicas/reads/tier_reads.h"
 
-#define BY_ID_VERSION         13
-#define STORAGE_ERROR_VERSION 6 /* older clients do not look for another leader after it */
-#define ABORTED_SIZE          ((int64_t)16) /* size of an aborted transaction in the answer */
-#define COLD_READS_MAX        64 /* of a round; more would fill the disk's queue, and then wait */
-#define LOADS_MAX             16 /* then pages leave as they come, and the round waits for them */
-#define MEMORY_BYTES_MAX      (256 << 10) /* of a round; they are copied into the answer */
+constexpr int BY_ID_VERSION = 13;
+constexpr int STORAGE_ERROR_VERSION = 6; /* older clients do not look for another leader after it */
+constexpr int64_t ABORTED_SIZE = 16;     /* size of an aborted transaction in the answer */
+constexpr int COLD_READS_MAX = 64; /* of a round; more would fill the disk's queue, and then wait */
+constexpr int LOADS_MAX = 16;      /* then pages leave as they come, and the round waits for them */
+constexpr int MEMORY_BYTES_MAX = 256 << 10; /* of a round; they are copied into the answer */
 
 const struct image_topic *fetch_topic_of(const struct request *req, const struct fetch_want *w)
 {

@@ -11,10 +11,11 @@
 #include "proto/base/rng.h"
 #include "proto/base/stripes.h"
 
-#define EPOCH_NONE     -1
-#define EPOCH_OPENS    0
-#define PARTITIONS_MAX 100000 /* in one session; a client that fetches more gets no session */
-#define BY_ID_VERSION  13
+constexpr int EPOCH_NONE = -1;
+constexpr int EPOCH_OPENS = 0;
+constexpr int PARTITIONS_MAX =
+    100000; /* in one session; a client that fetches more gets no session */
+constexpr int BY_ID_VERSION = 13;
 
 struct remembered {
     struct list link;    /* in the session's `active`, unless it is idle */

@@ -35,7 +35,7 @@
 #include "replication/replicas/watch.h"
 
 /* What a partition in a session counts for bytes_max, besides twice the name of its topic. */
-#define FETCH_SESSION_PARTITION_BYTES 250
+constexpr int FETCH_SESSION_PARTITION_BYTES = 250;
 
 struct fetch_sessions;
 

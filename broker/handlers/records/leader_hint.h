@@ -6,9 +6,9 @@
 
 #include "broker/core/requests/request.h"
 
-#define LEADER_HINT_PRODUCE_VERSION 10
-#define LEADER_HINT_FETCH_VERSION   16
-#define LEADER_HINTS_MAX            32 /* endpoints in one answer; further leaders get none */
+constexpr int LEADER_HINT_PRODUCE_VERSION = 10;
+constexpr int LEADER_HINT_FETCH_VERSION = 16;
+constexpr int LEADER_HINTS_MAX = 32; /* endpoints in one answer; further leaders get none */
 
 /* The leaders that one answer names, each of them once. */
 struct leader_hints {

@@ -6,7 +6,8 @@
 #include "proto/base/clock.h"
 #include "replication/replicas/reads/reads.h"
 
-#define STORE_AGAIN_MS 250 /* a load from the store that has failed is only begun again by a look */
+constexpr int STORE_AGAIN_MS =
+    250; /* a load from the store that has failed is only begun again by a look */
 
 /* Returns true if this version of the request has the special timestamp. Otherwise the partition
  * gets an error. */

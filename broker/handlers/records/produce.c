@@ -16,11 +16,11 @@
 #include "proto/base/mutant_world.h"
 #include "replication/replicas/reads/reads.h"
 
-#define ACKS_NONE      0
-#define ACKS_ALL       -1
-#define TIMEOUT_MS_MIN 1000 /* time for the disk: clients without a timeout send 0 */
-#define UNPACKED_PARTS 3    /* one batch may take a third of client.memory.max.bytes */
-#define JUDGED_WEIGHT  4    /* a byte under schema validation counts as so many */
+constexpr int ACKS_NONE = 0;
+constexpr int ACKS_ALL = -1;
+constexpr int TIMEOUT_MS_MIN = 1000; /* time for the disk: clients without a timeout send 0 */
+constexpr int UNPACKED_PARTS = 3;    /* one batch may take a third of client.memory.max.bytes */
+constexpr int JUDGED_WEIGHT = 4;     /* a byte under schema validation counts as so many */
 
 /* A batch and its rules. */
 struct checked {

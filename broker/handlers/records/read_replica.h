@@ -9,7 +9,7 @@
 #include "broker/core/config/config.h"
 #include "broker/core/requests/request.h"
 
-#define READ_REPLICA_VERSION 11 /* the first version of Fetch that has the client's rack */
+constexpr int READ_REPLICA_VERSION = 11; /* the first version of Fetch that has the client's rack */
 
 /* The brokers near a client. */
 struct read_near {

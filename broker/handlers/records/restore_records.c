@@ -6,8 +6,8 @@
 #include "coord/image/topic_rules.h"
 #include "replication/replicas/reads/reads.h"
 
-#define ACKS_ALL   -1
-#define TIMEOUT_MS 20000
+constexpr int ACKS_ALL = -1;
+constexpr int TIMEOUT_MS = 20000;
 
 static enum error_code check_place(void *arg, struct partition *p)
 {

@@ -9,7 +9,7 @@
 #include "coord/image/level.h"
 #include "coord/metadata/metadata.h"
 
-#define SUBMIT_MS 10000
+constexpr int SUBMIT_MS = 10000;
 
 static void refuse(struct request *req, enum error_code err, struct slice message) ON(NET)
 {

@@ -8,7 +8,7 @@
 #include "coord/metadata/command.h"
 #include "coord/metadata/metadata.h"
 
-#define STRICT_VERSION 3 /* the first version with THROTTLING_QUOTA_EXCEEDED (KIP-599) */
+constexpr int STRICT_VERSION = 3; /* the first version with THROTTLING_QUOTA_EXCEEDED (KIP-599) */
 
 static void command_fill(struct request *req, const struct create_partitions_topic *in,
                          struct create_partitions *c)

@@ -22,8 +22,8 @@
 #include "proto/base/order.h"
 #include "proto/base/rng.h"
 
-#define STRICT_VERSION  6 /* the first version with THROTTLING_QUOTA_EXCEEDED (KIP-599) */
-#define BROKERS_LOOK_MS 20
+constexpr int STRICT_VERSION = 6; /* the first version with THROTTLING_QUOTA_EXCEEDED (KIP-599) */
+constexpr int BROKERS_LOOK_MS = 20;
 
 /* Fills in all settings of the new topic and where each comes from (KIP-525). A client that may not
  * see them does not get the numbers of partitions and replicas either, as in Kafka. */

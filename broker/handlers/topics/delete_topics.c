@@ -11,8 +11,8 @@
 #include "coord/metadata/command.h"
 #include "coord/metadata/metadata.h"
 
-#define VERSION_BY_ID  6
-#define STRICT_VERSION 5 /* the first version with THROTTLING_QUOTA_EXCEEDED (KIP-599) */
+constexpr int VERSION_BY_ID = 6;
+constexpr int STRICT_VERSION = 5; /* the first version with THROTTLING_QUOTA_EXCEEDED (KIP-599) */
 
 enum { KEY_ID, KEY_NAME };
 

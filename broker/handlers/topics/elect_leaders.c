@@ -7,8 +7,8 @@
 #include "coord/quorum/quorum.h"
 #include "proto/base/vec.h"
 
-#define ELECTION_PREFERRED 0
-#define ELECTION_UNCLEAN   1
+constexpr int ELECTION_PREFERRED = 0;
+constexpr int ELECTION_UNCLEAN = 1;
 
 struct electing {
     struct command_partition *partitions;

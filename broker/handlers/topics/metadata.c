@@ -17,11 +17,11 @@
 #include "proto/base/clock.h"
 #include "proto/base/map.h"
 
-#define VERSION_ID_FIELD 10
-#define VERSION_BY_ID    12
-#define HOLD_MS_MAX      400  /* how long an answer waits for the new leaders of a dead broker */
-#define COMING_MS_MAX    2000 /* and how long for the logs of a new topic */
-#define HOLD_LOOK_MS     5
+constexpr int VERSION_ID_FIELD = 10;
+constexpr int VERSION_BY_ID = 12;
+constexpr int HOLD_MS_MAX = 400; /* how long an answer waits for the new leaders of a dead broker */
+constexpr int COMING_MS_MAX = 2000; /* and how long for the logs of a new topic */
+constexpr int HOLD_LOOK_MS = 5;
 
 /* librdkafka needs to see brokers that were fenced a moment ago (departures.h). Java's admin client
  * must not see them: it tries to connect to every listed broker, for up to a minute. Java's

@@ -4,7 +4,7 @@
 #include "broker/node.h"
 #include "coord/metadata/command.h"
 
-#define VERSION_FENCED 2 /* the first version with PRODUCER_FENCED */
+constexpr int VERSION_FENCED = 2; /* the first version with PRODUCER_FENCED */
 
 static void added(struct request *req, void *arg, enum error_code err, struct slice value)
 {

@@ -9,8 +9,8 @@
 #include "broker/node.h"
 #include "coord/metadata/command.h"
 
-#define VERSION_FENCED  2 /* the first version with PRODUCER_FENCED */
-#define VERSION_BATCHED 4
+constexpr int VERSION_FENCED = 2; /* the first version with PRODUCER_FENCED */
+constexpr int VERSION_BATCHED = 4;
 
 /* One transaction of the request. */
 struct adding {

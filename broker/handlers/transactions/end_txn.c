@@ -10,8 +10,8 @@
 #include "coord/metadata/command.h"
 #include "coord/metadata/txn.h"
 
-#define VERSION_FENCED 2 /* the first version with PRODUCER_FENCED */
-#define VERSION_BUMP   5 /* transactions version 2: the producer epoch grows */
+constexpr int VERSION_FENCED = 2; /* the first version with PRODUCER_FENCED */
+constexpr int VERSION_BUMP = 5;   /* transactions version 2: the producer epoch grows */
 
 static void complete(struct request *req, void *arg)
 {

@@ -5,8 +5,8 @@
 #include "broker/node.h"
 #include "coord/metadata/command.h"
 
-#define VERSION_FENCED 4 /* the first version with PRODUCER_FENCED */
-#define ATTEMPTS_MAX   3
+constexpr int VERSION_FENCED = 4; /* the first version with PRODUCER_FENCED */
+constexpr int ATTEMPTS_MAX = 3;
 
 struct initializing {
     int attempts;

@@ -9,8 +9,8 @@
 #include "broker/core/requests/access.h"
 #include "broker/node.h"
 
-#define VERSION_ADDS     5
-#define VERSION_TOPIC_ID 6
+constexpr int VERSION_ADDS = 5;
+constexpr int VERSION_TOPIC_ID = 6;
 
 struct commit {
     struct offsets_asked *all;

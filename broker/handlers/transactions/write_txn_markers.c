@@ -8,7 +8,7 @@
 #include "replication/log/log_txn.h"
 #include "replication/replicas/reads/reads.h"
 
-#define COMMIT_WAIT_MS 5000 /* after this time the coordinator asks again */
+constexpr int COMMIT_WAIT_MS = 5000; /* after this time the coordinator asks again */
 
 struct marker_check {
     struct batch_header header;

@@ -9,9 +9,9 @@
 #include "proto/base/logging.h"
 #include "proto/base/utf8.h"
 
-#define NAME_SIZE   300 /* two names and a change fit into one log line */
-#define CHANGE_SIZE 900
-#define REFUSED_MAX 100 /* logged refusals of one request; any client can cause them */
+constexpr int NAME_SIZE = 300; /* two names and a change fit into one log line */
+constexpr int CHANGE_SIZE = 900;
+constexpr int REFUSED_MAX = 100; /* logged refusals of one request; any client can cause them */
 
 static void pair_add(struct buffer *text, const char *fmt, va_list args) PRINTF(2, 0);
 static void pair_add(struct buffer *text, const char *fmt, va_list args)

@@ -2,7 +2,7 @@
 #include "broker/observe/audit/entry.h"
 #include "proto/base/map.h"
 
-#define REGULAR_US 60000000
+constexpr int REGULAR_US = 60000000;
 
 /* Consumers that choose their partitions themselves commit like a tool that resets offsets, but
  * again and again. A refused commit does not hide the next one that succeeds. */

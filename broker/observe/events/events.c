@@ -12,13 +12,14 @@
 #include "proto/base/thread.h"
 #include "proto/base/utf8.h"
 
-#define PAUSE_MS       500 /* between two writes, so that changes come together */
-#define TRIES          5
-#define IDLE_MS        3600000
-#define TEXT_BYTES_MAX 1000
-#define IMAGES_MAX     16
-#define QUEUE_BYTES    ((size_t)4 << 20)
-#define FREQUENT_BYTES ((size_t)1 << 20) /* queue limit for events that any client can cause */
+constexpr int PAUSE_MS = 500; /* between two writes, so that changes come together */
+constexpr int TRIES = 5;
+constexpr int IDLE_MS = 3600000;
+constexpr int TEXT_BYTES_MAX = 1000;
+constexpr int IMAGES_MAX = 16;
+constexpr size_t QUEUE_BYTES = (size_t)4 << 20;
+constexpr size_t FREQUENT_BYTES = (size_t)1
+                                  << 20; /* queue limit for events that any client can cause */
 
 /* A row, an image or a reader. */
 struct item {

@@ -3,7 +3,7 @@
 
 #include "broker/observe/events/events.h"
 
-#define SAID_MAX 255 /* Java's client sends no longer reason */
+constexpr int SAID_MAX = 255; /* Java's client sends no longer reason */
 
 static const struct {
     const char *word, *details;

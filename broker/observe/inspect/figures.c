@@ -7,7 +7,7 @@
 #include "proto/base/clock.h"
 #include "replication/replicas/reads/reads.h"
 
-#define TIMES_MS_MAX 500 /* timestamps may have to be read from the disk */
+constexpr int TIMES_MS_MAX = 500; /* timestamps may have to be read from the disk */
 
 static void size_add(void *arg, struct replica *r)
 {

@@ -6,9 +6,9 @@
 #include "proto/formats/limits.h"
 #include "proto/text/regex.h"
 
-#define TEXT_BYTES_MAX 1024
-#define JSON_BYTES_MAX (2 << 20) /* a tree takes up to 32 times the memory of its text */
-#define SCHEMA_ID_SIZE 5         /* a zero and an id, which serializers of a registry put first */
+constexpr int TEXT_BYTES_MAX = 1024;
+constexpr int JSON_BYTES_MAX = 2 << 20; /* a tree takes up to 32 times the memory of its text */
+constexpr int SCHEMA_ID_SIZE = 5; /* a zero and an id, which serializers of a registry put first */
 
 struct filter {
     const struct search_records_request *in;

@@ -6,12 +6,12 @@
 #include "proto/base/clock.h"
 #include "replication/replicas/reads/reads.h"
 
-#define STEP_MS   (SERIES_STEP_S * 1000)
-#define RINGS_MAX 4096 /* 6 MB */
-#define RATES     3    /* the first three measures are rates */
+constexpr int STEP_MS = SERIES_STEP_S * 1000;
+constexpr int RINGS_MAX = 4096; /* 6 MB */
+constexpr int RATES = 3;        /* the first three measures are rates */
 /* A large cluster is measured less often, so that it takes half a percent of one processor. */
-#define REST_FACTOR 200
-#define REST_MS_MAX 60000
+constexpr int REST_FACTOR = 200;
+constexpr int REST_MS_MAX = 60000;
 
 struct subject {
     struct series of[MEASURES];

@@ -11,8 +11,8 @@
 #include "broker/observe/inspect/selection.h"
 #include "proto/base/clock.h"
 
-#define SEARCHERS  2
-#define LOOK_UP_MS 5000 /* the console waits twice as long for a round */
+constexpr int SEARCHERS = 2;
+constexpr int LOOK_UP_MS = 5000; /* the console waits twice as long for a round */
 
 struct inspector {
     const struct services *from;

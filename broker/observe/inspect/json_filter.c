@@ -9,8 +9,8 @@
 
 #include "proto/base/vec.h"
 
-#define TERMS_MAX 64 /* this bounds the recursion, and the work for each record */
-#define SIGNS     " \t\r\n()=!<>&|"
+constexpr int TERMS_MAX = 64; /* this bounds the recursion, and the work for each record */
+#define SIGNS " \t\r\n()=!<>&|"
 
 enum test { AND, OR, NOT, EXISTS, EQUAL, UNEQUAL, BELOW, AT_MOST, ABOVE, AT_LEAST, CONTAINS };
 

@@ -14,15 +14,15 @@
 #include "replication/replicas/reads/reads.h"
 #include "replication/replicas/reads/tier_reads.h"
 
-#define ROUND_MS          250
-#define OVERTIME_MS       7000 /* for decoding the last batch: a few bytes can be much JSON */
-#define ROUND_BYTES       (128 << 20)
-#define PIECE_BYTES_FIRST (32 << 10)
-#define PIECE_BYTES_MAX   (1 << 20)
-#define BODY_BYTES_MAX    (128 << 20) /* of one batch, uncompressed */
-#define WINDOW_MAX        ((int64_t)1 << 40)
-#define LATEST            (-1)
-#define EARLIEST          (-2)
+constexpr int ROUND_MS = 250;
+constexpr int OVERTIME_MS = 7000; /* for decoding the last batch: a few bytes can be much JSON */
+constexpr int ROUND_BYTES = 128 << 20;
+constexpr int PIECE_BYTES_FIRST = 32 << 10;
+constexpr int PIECE_BYTES_MAX = 1 << 20;
+constexpr int BODY_BYTES_MAX = 128 << 20; /* of one batch, uncompressed */
+constexpr int64_t WINDOW_MAX = (int64_t)1 << 40;
+constexpr int LATEST = -1;
+constexpr int EARLIEST = -2;
 
 struct source {
     struct selection_part part;

@@ -11,8 +11,8 @@
 
 #include "proto/messages.h"
 
-#define SELECTION_HITS_MAX  10000
-#define SELECTION_BYTES_MAX (4 << 20)
+constexpr int SELECTION_HITS_MAX = 10000;
+constexpr int SELECTION_BYTES_MAX = 4 << 20;
 
 /* The addresses of all slices of a hit, for an array. */
 #define HIT_SLICES(h)                                                                              \

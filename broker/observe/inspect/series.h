@@ -8,9 +8,9 @@
 
 #include <stdint.h>
 
-#define SERIES_STEPS   360
-#define SERIES_STEP_S  10
-#define SERIES_UNKNOWN (-1)
+constexpr int SERIES_STEPS = 360;
+constexpr int SERIES_STEP_S = 10;
+constexpr int SERIES_UNKNOWN = -1;
 
 /* All zero at first. */
 struct series {

@@ -10,8 +10,8 @@
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 
-#define SCHEME       "Basic "
-#define UNAUTHORIZED 401
+#define SCHEME "Basic "
+constexpr int UNAUTHORIZED = 401;
 
 struct gate {
     bool has_password;                    /* without one, nobody gets in */

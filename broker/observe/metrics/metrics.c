@@ -12,7 +12,7 @@
 static const int64_t BOUNDS_US[] = {500,   1000,   2500,   5000,   10000,   25000,
                                     50000, 100000, 250000, 500000, 1000000, 2500000};
 
-#define WINDOW_US 30000000
+constexpr int WINDOW_US = 30000000;
 
 struct request_metrics {
     _Atomic uint64_t buckets[ARRAY_COUNT(BOUNDS_US) + 1];

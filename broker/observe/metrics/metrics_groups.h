@@ -12,7 +12,7 @@ struct metrics_groups;
 struct metrics_groups *metrics_groups_read(const struct survey *survey);
 void metrics_groups_free(struct metrics_groups *g); /* NULL is allowed */
 
-#define METRICS_GROUPS_TABLES 3
+constexpr int METRICS_GROUPS_TABLES = 3;
 /* The tables point to `g` and the survey. */
 void metrics_groups_tables(const struct metrics_groups *g,
                            struct metric_table out[METRICS_GROUPS_TABLES]);

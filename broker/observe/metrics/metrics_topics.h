@@ -13,7 +13,7 @@ struct metrics_topics;
 struct metrics_topics *metrics_topics_read(const struct services *from);
 void metrics_topics_free(struct metrics_topics *t);
 
-#define METRICS_TOPICS_TABLES 3
+constexpr int METRICS_TOPICS_TABLES = 3;
 /* The tables point to `t`. */
 void metrics_topics_tables(const struct metrics_topics *t,
                            struct metric_table out[METRICS_TOPICS_TABLES]);

@@ -15,9 +15,9 @@
 
 #include "broker/observe/metrics/exposition.h"
 
-#define LABELS_MAX 8
-#define TEXT_MAX   200                        /* for a name or a label */
-#define JAVA       SLICE("org.apache.kafka.") /* the start of the names in Kafka's clients */
+constexpr int LABELS_MAX = 8;
+constexpr int TEXT_MAX = 200;           /* for a name or a label */
+#define JAVA SLICE("org.apache.kafka.") /* the start of the names in Kafka's clients */
 
 enum wire_type { VARINT = 0, FIXED64 = 1, BYTES = 2, FIXED32 = 5 };
 

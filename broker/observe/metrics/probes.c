@@ -15,11 +15,11 @@
 #include "proto/base/mutant_world.h"
 #include "replication/replicas/replicas.h"
 
-#define STUCK_MS 30000
+constexpr int STUCK_MS = 30000;
 /* A replica that never comes back in sync, or one broken link, must not keep clients away from the
  * node for ever. */
-#define CATCH_UP_MS 300000
-#define CUT_SIZE    (REACH_ERROR_SIZE + 100)
+constexpr int CATCH_UP_MS = 300000;
+constexpr int CUT_SIZE = REACH_ERROR_SIZE + 100;
 
 struct probes {
     struct services from;

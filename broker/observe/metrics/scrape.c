@@ -12,8 +12,8 @@
 #include "broker/observe/metrics/telemetry.h"
 #include "proto/base/clock.h"
 
-#define SCRAPES_MAX 4
-#define PIECE_BYTES 65536
+constexpr int SCRAPES_MAX = 4;
+constexpr int PIECE_BYTES = 65536;
 #define TEXT_0_0_4  "text/plain; version=0.0.4; charset=utf-8"
 #define OPENMETRICS "application/openmetrics-text"
 #define TABLES_MAX                                                                                 \

@@ -10,11 +10,12 @@
 #include "proto/messages.h"
 #include "replication/replicas/reads/reads.h"
 
-#define LIST_OFFSETS_VERSION 7
-#define LATEST               -1
-#define EARLIEST             -2
-#define ANSWER_MS_MAX        2000 /* the longest wait for a leader that hangs */
-#define QUESTION_MAX         500 /* partitions in one request, so that it does not hold up others */
+constexpr int LIST_OFFSETS_VERSION = 7;
+constexpr int LATEST = -1;
+constexpr int EARLIEST = -2;
+constexpr int ANSWER_MS_MAX = 2000; /* the longest wait for a leader that hangs */
+constexpr int QUESTION_MAX =
+    500; /* partitions in one request, so that it does not hold up others */
 
 /* A request to one leader. */
 struct question {

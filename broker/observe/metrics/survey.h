@@ -13,7 +13,7 @@
 #include "broker/observe/metrics/metrics.h"
 #include "proto/base/map.h"
 
-#define SURVEY_UNKNOWN -1
+constexpr int SURVEY_UNKNOWN = -1;
 
 /* The offsets of a partition, or SURVEY_UNKNOWN. */
 struct survey_partition {

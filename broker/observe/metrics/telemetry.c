@@ -15,14 +15,15 @@
 #include "proto/text/names.h"
 #include "proto/text/regex.h"
 
-#define INSTANCES_MAX     16384       /* as in Apache Kafka */
-#define KEPT_BYTES_MAX    32768       /* of one client's metrics */
-#define KEPT_ALL_MAX      (64u << 20) /* of all clients' labels and metrics */
-#define CLIENT_ID_MAX     200         /* bytes in a label */
-#define INTERVAL_MS       300000
-#define FORGET_MS_MIN     60000
-#define FORGET_INTERVALS  3
-#define NUMBERS_UNRELATED 0x9e3779b9u /* makes the id's hash differ from the settings' checksum */
+constexpr int INSTANCES_MAX = 16384;         /* as in Apache Kafka */
+constexpr int KEPT_BYTES_MAX = 32768;        /* of one client's metrics */
+constexpr unsigned KEPT_ALL_MAX = 64u << 20; /* of all clients' labels and metrics */
+constexpr int CLIENT_ID_MAX = 200;           /* bytes in a label */
+constexpr int INTERVAL_MS = 300000;
+constexpr int FORGET_MS_MIN = 60000;
+constexpr int FORGET_INTERVALS = 3;
+constexpr unsigned NUMBERS_UNRELATED =
+    0x9e3779b9u; /* makes the id's hash differ from the settings' checksum */
 
 struct instance {
     struct uuid id;

@@ -5,7 +5,7 @@
 #include "broker/observe/events/events.h"
 #include "replication/replicas/reads/reads.h"
 
-#define TIMES_MAX 200 /* timestamps in one answer; each may need a read from the disk */
+constexpr int TIMES_MAX = 200; /* timestamps in one answer; each may need a read from the disk */
 
 struct reading {
     const struct services *parts;

@@ -4,7 +4,7 @@
 #include "broker/subsystem.h"
 #include "coord/database/events_table.h"
 
-#define FACTS_LIMIT_MAX 1000
+constexpr int FACTS_LIMIT_MAX = 1000;
 
 struct facts_question {
     const struct node_facts_request *in;

@@ -9,8 +9,8 @@
 #include "coord/controller/report.h"
 #include "proto/base/clock.h"
 
-#define TIMEOUT_MS  3000
-#define LEVEL_FACTS 3 /* older software does not know NodeFacts */
+constexpr int TIMEOUT_MS = 3000;
+constexpr int LEVEL_FACTS = 3; /* older software does not know NodeFacts */
 
 struct call {
     struct gathering *g;

@@ -6,7 +6,7 @@
 
 #include "proto/text/names.h"
 
-#define CITED_MAX 10
+constexpr int CITED_MAX = 10;
 
 struct replica_key {
     struct uuid topic_id;

@@ -13,9 +13,9 @@
 #include "proto/text/events_row.h"
 #include "proto/verdict.h"
 
-#define WHY_RECENT_MS 600000
-#define WHY_EVENTS    200 /* of each kind, from each node */
-#define WHY_SHOWN     3   /* partitions that get a sentence of their own, for each rule */
+constexpr int WHY_RECENT_MS = 600000;
+constexpr int WHY_EVENTS = 200; /* of each kind, from each node */
+constexpr int WHY_SHOWN = 3;    /* partitions that get a sentence of their own, for each rule */
 
 /* The partitions that are asked for. */
 struct why_span {

@@ -1,10 +1,10 @@
 /* Why a group rebalances, and why it lags. */
 #include "broker/observe/why/why.h"
 
-#define REBALANCES_MANY 5 /* within WHY_RECENT_MS */
-#define SLOW_LAG_MIN    100
-#define COMMIT_OLD_MS   300000 /* the default of max.poll.interval.ms */
-#define SETTLED_MS      10000
+constexpr int REBALANCES_MANY = 5; /* within WHY_RECENT_MS */
+constexpr int SLOW_LAG_MIN = 100;
+constexpr int COMMIT_OLD_MS = 300000; /* the default of max.poll.interval.ms */
+constexpr int SETTLED_MS = 10000;
 
 static struct why_filter lately(const char *word)
 {

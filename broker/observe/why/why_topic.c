@@ -10,7 +10,7 @@
 #include "proto/base/ids.h"
 #include "proto/base/time_text.h"
 
-#define TRANSACTION_MS 60000 /* the producers' default of transaction.timeout.ms */
+constexpr int TRANSACTION_MS = 60000; /* the producers' default of transaction.timeout.ms */
 
 static int64_t setting(const struct why *w, const struct why_span *s, const char *name)
 {

@@ -10,9 +10,9 @@
 #include "coord/groups/classic/group_internal.h"
 #include "proto/wire.h"
 
-#define BLOB_VERSION      1
-#define MEMBER_WIRE_MIN   14
-#define PROTOCOL_WIRE_MIN 2
+constexpr int BLOB_VERSION = 1;
+constexpr int MEMBER_WIRE_MIN = 14;
+constexpr int PROTOCOL_WIRE_MIN = 2;
 
 static void member_encode(struct wire_writer *w, const struct group_member *m)
 {

@@ -29,8 +29,9 @@
 
 struct set_partition;
 
-#define GROUP_NEVER              INT64_MAX
-#define GROUP_NEW_MEMBER_JOIN_MS 300000 /* how long a new member may wait for its first answer */
+constexpr int64_t GROUP_NEVER = INT64_MAX;
+constexpr int GROUP_NEW_MEMBER_JOIN_MS =
+    300000; /* how long a new member may wait for its first answer */
 
 enum group_state {
     GROUP_EMPTY,

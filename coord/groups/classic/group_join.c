@@ -4,7 +4,8 @@
  */
 #include "coord/groups/classic/group_internal.h"
 
-#define PENDING_MAX 10000 /* most ids in a group that were given out and have not joined yet */
+constexpr int PENDING_MAX =
+    10000; /* most ids in a group that were given out and have not joined yet */
 
 static void join_park(struct group_classic *g, struct group_member *m, void *token,
                       struct group_effects *fx)

@@ -25,8 +25,9 @@
 #include "coord/image/image.h"
 #include "coord/metadata/partition_set.h"
 
-#define CONSUMER_EPOCH_LEAVE        (-1)
-#define CONSUMER_EPOCH_LEAVE_STATIC (-2) /* the member will come back with the same instance id */
+constexpr int CONSUMER_EPOCH_LEAVE = -1;
+constexpr int CONSUMER_EPOCH_LEAVE_STATIC =
+    -2; /* the member will come back with the same instance id */
 
 enum consumer_state {
     CONSUMER_STABLE,

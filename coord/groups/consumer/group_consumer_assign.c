@@ -15,8 +15,9 @@ bool consumer_member_wants(const struct group_consumer *g, const struct consumer
            consumer_names_have(consumer_regex_topics(g, m), topic);
 }
 
-#define FIRST_EPOCH 2                     /* as in Kafka */
-#define EPOCH_MAX   (INT32_MAX - 1000000) /* an event raises it by the number of members at most */
+constexpr int FIRST_EPOCH = 2; /* as in Kafka */
+constexpr int32_t EPOCH_MAX =
+    INT32_MAX - 1000000; /* an event raises it by the number of members at most */
 
 /* The cluster's topics that at least one member subscribes to. */
 struct wanted {

@@ -16,20 +16,20 @@
 #include "coord/metadata/command.h"
 #include "proto/wire.h"
 
-#define BLOB_VERSION       2
-#define MEMBER_WIRE_MIN    25
-#define TOPIC_WIRE_MIN     17
-#define NAME_WIRE_MIN      1
-#define PARTITION_WIRE_MIN 2
-#define PROTOCOL_WIRE_MIN  2
-#define TAG_CLASSIC        0 /* data of a member of the classic protocol */
-#define TAG_PRINCIPAL      1 /* the client for whom an expression is matched */
+constexpr int BLOB_VERSION = 2;
+constexpr int MEMBER_WIRE_MIN = 25;
+constexpr int TOPIC_WIRE_MIN = 17;
+constexpr int NAME_WIRE_MIN = 1;
+constexpr int PARTITION_WIRE_MIN = 2;
+constexpr int PROTOCOL_WIRE_MIN = 2;
+constexpr int TAG_CLASSIC = 0;   /* data of a member of the classic protocol */
+constexpr int TAG_PRINCIPAL = 1; /* the client for whom an expression is matched */
 
 #define KEY_MEMBER "m" /* followed by its id */
 #define KEY_TAGS   "t"
 /* The next coordinator writes all parts in one command. So a group must not grow part by part
  * beyond the 8 MiB that the metadata log takes. */
-#define PARTS_SIZE_MAX (7 << 20)
+constexpr int PARTS_SIZE_MAX = 7 << 20;
 
 bool group_consumer_is_blob(struct slice blob)
 {

@@ -10,9 +10,9 @@
 #include "coord/image/image_access.h"
 #include "proto/text/regex.h"
 
-#define HASH_START 14695981039346656037u
+constexpr uint64_t HASH_START = 14695981039346656037u;
 
-#define COMPILED_BYTES 16384 /* the most that an expression's code takes */
+constexpr int COMPILED_BYTES = 16384; /* the most that an expression's code takes */
 
 struct consumer_regex {
     struct list link;

@@ -12,12 +12,12 @@
 
 #include "proto/wire.h"
 
-#define STRING_WIRE_MIN     2
-#define TOPIC_WIRE_MIN      6
-#define PARTITION_WIRE_SIZE 4
-#define VERSION_OWNED       1
-#define VERSION_GENERATION  2
-#define VERSION_RACK        3
+constexpr int STRING_WIRE_MIN = 2;
+constexpr int TOPIC_WIRE_MIN = 6;
+constexpr int PARTITION_WIRE_SIZE = 4;
+constexpr int VERSION_OWNED = 1;
+constexpr int VERSION_GENERATION = 2;
+constexpr int VERSION_RACK = 3;
 
 static void get_partitions(struct wire_reader *r, const struct image *img,
                            struct partition_set *out)

@@ -4,10 +4,10 @@
 #include "coord/groups/consumer/group_consumer_internal.h"
 #include "coord/image/image_shares.h"
 
-#define FIRST_EPOCH  1
-#define SOON_MS      100  /* the next heartbeat of a member whose partitions are about to come */
-#define ASK_AGAIN_MS 3000 /* if share-partitions were not created */
-#define MEMBER_BYTES 512  /* what the allocator adds to a member's pieces */
+constexpr int FIRST_EPOCH = 1;
+constexpr int SOON_MS = 100; /* the next heartbeat of a member whose partitions are about to come */
+constexpr int ASK_AGAIN_MS = 3000; /* if share-partitions were not created */
+constexpr int MEMBER_BYTES = 512;  /* what the allocator adds to a member's pieces */
 
 void group_share_init(struct group_share *g)
 {

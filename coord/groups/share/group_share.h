@@ -14,9 +14,10 @@
 
 #include "coord/groups/consumer/group_consumer.h"
 
-#define SHARE_BLOB_VERSION 3
-#define SHARE_ASSIGNOR     "simple"
-#define SHARE_WIDE_MAX     2048 /* partitions of all members; each change of a member stores them */
+constexpr int SHARE_BLOB_VERSION = 3;
+#define SHARE_ASSIGNOR "simple"
+constexpr int SHARE_WIDE_MAX =
+    2048; /* partitions of all members; each change of a member stores them */
 
 struct group_share_member {
     struct slice id;

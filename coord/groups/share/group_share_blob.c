@@ -11,8 +11,8 @@
 #include "coord/groups/share/group_share.h"
 #include "proto/wire.h"
 
-#define MEMBER_WIRE_MIN 16
-#define TAG_AWAITED     0
+constexpr int MEMBER_WIRE_MIN = 16;
+constexpr int TAG_AWAITED = 0;
 
 static void member_encode(struct wire_writer *w, const struct group_share_member *m)
 {

@@ -5,8 +5,9 @@
 #include "coord/groups/streams/streams_internal.h"
 #include "coord/metadata/command.h"
 
-#define FIRST_EPOCH 1                     /* of a group without members, as in Kafka */
-#define EPOCH_MAX   (INT32_MAX - 1000000) /* an event raises it by the number of members at most */
+constexpr int FIRST_EPOCH = 1; /* of a group without members, as in Kafka */
+constexpr int32_t EPOCH_MAX =
+    INT32_MAX - 1000000; /* an event raises it by the number of members at most */
 
 /* Sets the answer's error, and is false. */
 #define REFUSE(beat, err, ...) refuse(beat, err, arena_printf((beat)->arena, __VA_ARGS__))

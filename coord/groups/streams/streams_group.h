@@ -16,7 +16,7 @@
 #include "coord/groups/consumer/group_consumer.h"
 #include "coord/groups/streams/streams_topology.h"
 
-#define STREAMS_BLOB_VERSION 4
+constexpr int STREAMS_BLOB_VERSION = 4;
 
 /* A set of tasks is a struct partition_set. The place of a topic's id has the task's role and the
  * position of its subtopology, so the set is sorted by these. */

@@ -12,8 +12,8 @@
 #include "coord/groups/consumer/group_consumer_internal.h"
 #include "coord/groups/streams/streams_topology.h"
 
-#define NAMED_MAX  3  /* missing internal topics in a status */
-#define LISTED_MAX 50 /* other topics in a status */
+constexpr int NAMED_MAX = 3;   /* missing internal topics in a status */
+constexpr int LISTED_MAX = 50; /* other topics in a status */
 
 struct topics {
     struct streams_topic **items;

@@ -3,7 +3,7 @@
 
 #include "coord/groups/streams/streams_internal.h"
 
-#define PIECE_BYTES 96 /* what the allocator and a map add to a small piece */
+constexpr int PIECE_BYTES = 96; /* what the allocator and a map add to a small piece */
 
 struct streams_member *streams_member_add(struct streams_group *g, struct slice id)
 {

@@ -13,9 +13,9 @@
 #include "proto/base/map.h"
 #include "proto/messages.h"
 
-#define STREAMS_TOPOLOGY_BYTES_MAX (1 << 20)
-#define STREAMS_SUBTOPOLOGIES_MAX  2000
-#define STREAMS_PARTITIONS_MAX     100000 /* of all inputs together */
+constexpr int STREAMS_TOPOLOGY_BYTES_MAX = 1 << 20;
+constexpr int STREAMS_SUBTOPOLOGIES_MAX = 2000;
+constexpr int STREAMS_PARTITIONS_MAX = 100000; /* of all inputs together */
 
 /* The numbers are Kafka's. */
 enum streams_status {

@@ -243,7 +243,7 @@ static bool nested_put(struct encoder *e, const struct avro_type *t, const struc
 
 /* Branches are tried later if they might round or complete the value, or take a text for something
  * else. `count` is that of the value's items. */
-#define ROUNDS 3
+constexpr int ROUNDS = 3;
 static size_t round_of(const struct avro_type *t, const struct json *value, size_t count)
 {
     switch (t->kind) {

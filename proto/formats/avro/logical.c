@@ -11,7 +11,7 @@
 #include "proto/formats/decimal.h"
 #include "proto/formats/guid.h"
 
-#define NANOS 1000000000
+constexpr int NANOS = 1000000000;
 
 struct avro_logical {
     const char *name, *example;

@@ -5,8 +5,8 @@
 
 #include "proto/formats/avro/avro.h"
 
-#define EXCERPT_MAX   120
-#define DESCRIBED_MAX 8
+constexpr int EXCERPT_MAX = 120;
+constexpr int DESCRIBED_MAX = 8;
 
 struct slice avro_kind_name(enum avro_kind kind)
 {

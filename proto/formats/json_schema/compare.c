@@ -1,8 +1,8 @@
 /* The logic of a comparison: types, listed values, branches, negations and conditions. */
 #include "proto/formats/json_schema/proof.h"
 
-#define LINK_STEPS 8
-#define TAG_DEPTH  2 /* how deep a property may lie that tells two objects apart */
+constexpr int LINK_STEPS = 8;
+constexpr int TAG_DEPTH = 2; /* how deep a property may lie that tells two objects apart */
 
 static const struct js_link *link_new(struct js_proof *p, const struct js_value *schema,
                                       const struct js_link *next)

@@ -3,8 +3,8 @@
 
 #include "proto/base/check.h"
 
-#define EXPONENT_MAX      1000000000
-#define FACTOR_DIGITS_MAX 18
+constexpr int EXPONENT_MAX = 1000000000;
+constexpr int FACTOR_DIGITS_MAX = 18;
 
 /* sign * digits * 10^exponent. The digits have no zero at either end, but may have a point. */
 struct digits {

@@ -5,9 +5,9 @@
 
 #include "proto/text/regex.h"
 
-#define CLAIM_STEPS     80
-#define PATTERN_STEPS   20000 /* its code may take 64 KiB */
-#define MATCH_TRIES_MAX 4096
+constexpr int CLAIM_STEPS = 80;
+constexpr int PATTERN_STEPS = 20000; /* its code may take 64 KiB */
+constexpr int MATCH_TRIES_MAX = 4096;
 
 /* A claim is believed while it is checked, which ends the recursion of a recursive schema. That is
  * right because the claim comes back only for a part of the value. */

@@ -3,8 +3,8 @@
 
 #include <ctype.h>
 
-#define URI_BYTES_MAX 2048
-#define DEFAULT_DRAFT 7 /* as in Confluent's registry */
+constexpr int URI_BYTES_MAX = 2048;
+constexpr int DEFAULT_DRAFT = 7; /* as in Confluent's registry */
 
 /* --- URIs --- */
 

@@ -3,8 +3,8 @@
 
 #include "proto/base/utf8.h"
 
-#define SHOWN_BYTES_MAX  120
-#define NUMBER_BYTES_MAX 400 /* enough for every double */
+constexpr int SHOWN_BYTES_MAX = 120;
+constexpr int NUMBER_BYTES_MAX = 400; /* enough for every double */
 
 static int by_key(const void *a, const void *b)
 {

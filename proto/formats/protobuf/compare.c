@@ -9,7 +9,7 @@
 #include "proto/base/map.h"
 #include "proto/formats/protobuf/model_internal.h"
 
-#define TYPE_TEXT_SIZE 256
+constexpr int TYPE_TEXT_SIZE = 256;
 
 struct pair {
     const struct pb_message *reader, *writer;

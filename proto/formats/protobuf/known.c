@@ -6,8 +6,8 @@
 #include "proto/formats/decimal.h"
 #include "proto/formats/protobuf/record_internal.h"
 
-#define NANOS_MAX      999999999
-#define DURATION_S_MAX 315576000000 /* 10,000 years */
+constexpr int NANOS_MAX = 999999999;
+constexpr int64_t DURATION_S_MAX = 315576000000; /* 10,000 years */
 
 static struct pb_item item_of(const struct pb_item *items, size_t count, int32_t number)
 {

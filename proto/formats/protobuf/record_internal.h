@@ -67,7 +67,7 @@ bool pb_next_value(const struct pb_stack *s, const struct pb_field *f, struct pb
 
 /* --- known.c: messages with a JSON form of their own --- */
 
-#define PB_KNOWN_FIELDS_MAX 6
+constexpr int PB_KNOWN_FIELDS_MAX = 6;
 
 enum pb_known_form {
     PB_AS_TEXT,  /* by `show` and `parse` */

@@ -8,7 +8,7 @@
 #include "proto/base/order.h"
 #include "proto/base/vec.h"
 
-#define PB_NUMBER_MAX 536870911
+constexpr int PB_NUMBER_MAX = 536870911;
 
 enum pb_wire {
     PB_WIRE_VARINT,

@@ -4,8 +4,8 @@
 #include "proto/base/logging.h"
 #include "proto/base/mutant.h"
 
-#define STEP_MS  (60 * 1000)      /* larger steps between two readings are jumps */
-#define DOUBT_MS (60 * 60 * 1000) /* a jump counts after this time */
+constexpr int STEP_MS = 60 * 1000;       /* larger steps between two readings are jumps */
+constexpr int DOUBT_MS = 60 * 60 * 1000; /* a jump counts after this time */
 
 static int64_t follow(struct age_clock *c, int64_t now_ms, int64_t ahead_ms, bool jumped)
 {

@@ -14,15 +14,15 @@
 #include "replication/log/log_purges.h"
 #include "replication/log/summary.h"
 
-#define CHUNK_SIZE   (1024 * 1024)
-#define PAUSE_MIN_US 5000
-#define PAUSE_MAX_US 100000 /* after this pause, the rate and `stop` are checked again */
+constexpr int CHUNK_SIZE = 1024 * 1024;
+constexpr int PAUSE_MIN_US = 5000;
+constexpr int PAUSE_MAX_US = 100000; /* after this pause, the rate and `stop` are checked again */
 /* As in Kafka's map, so that a buffer of the same size takes as many keys. */
-#define SLOT_SIZE     24
-#define OFFSETS_A_LOG INT32_MAX
+constexpr int SLOT_SIZE = 24;
+constexpr int32_t OFFSETS_A_LOG = INT32_MAX;
 /* A new segment leaves this much of the disk to appends, or half of what was free if that is less:
  * on a disk that is nearly full, a compaction may be what makes room. */
-#define SPARED_BYTES (64 << 20)
+constexpr int SPARED_BYTES = 64 << 20;
 
 /* A closed segment, as it was when the round was planned. */
 struct part {
@@ -263,7 +263,7 @@ static int each_batch(struct compaction *c, const struct part *part, batch_step 
 
 /* --- Map --- */
 
-#define MAP_FULL 1
+constexpr int MAP_FULL = 1;
 
 static int map_batch(struct compaction *c, struct slice batch, const struct batch_header *h)
 {

@@ -6,7 +6,7 @@
 #include "replication/log/cleanup/offset_map.h"
 #include "replication/log/log_parts.h"
 
-#define COMPACT_INFLATED_MAX (256u << 20) /* largest size of a decompressed batch */
+constexpr unsigned COMPACT_INFLATED_MAX = 256u << 20; /* largest size of a decompressed batch */
 
 /* The last batch that a live producer wrote. */
 struct compact_producer {

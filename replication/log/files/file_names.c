@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#define NAME_DIGITS 20
+constexpr int NAME_DIGITS = 20;
 
 bool log_parse_name(const char *name, const char *suffix, int64_t *offset)
 {

@@ -145,7 +145,7 @@ static void real_write_back(void *arg, struct fs_file file)
     (void)sync_file_range(file.fd, 0, 0, SYNC_FILE_RANGE_WRITE);
 }
 
-#define OWN_NAME_SIZE 32
+constexpr int OWN_NAME_SIZE = 32;
 
 /* Opening this name is no dup(): the new descriptor shares no state with the first. */
 static const char *own_name(struct fs_file file, char name[OWN_NAME_SIZE])

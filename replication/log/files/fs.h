@@ -14,9 +14,9 @@
 
 #include "proto/base/check.h"
 
-#define FS_PATH_MAX  4096 /* size of a path with its final NUL */
-#define FS_PAGE      4096
-#define FS_PARTS_MAX 64 /* the most pieces that one write may have */
+constexpr int FS_PATH_MAX = 4096; /* size of a path with its final NUL */
+constexpr int FS_PAGE = 4096;
+constexpr int FS_PARTS_MAX = 64; /* the most pieces that one write may have */
 #define FS_FILE_NONE ((struct fs_file){-1})
 
 /* An open file. `fd` is a real descriptor, which sendfile takes, or a number of the simulator. */

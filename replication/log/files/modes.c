@@ -9,7 +9,7 @@
 #include "proto/text/regex.h"
 #include "replication/log/files/fs.h"
 
-#define LOG_DIR_LEVELS 2 /* quorum/raft/FILE */
+constexpr int LOG_DIR_LEVELS = 2; /* quorum/raft/FILE */
 
 #define OWN_NAMES                                                                                  \
     ".+-[0-9]+(\\..+-(stray|delete|deleted|future))?|.*[-.]checkpoint(\\.tmp)?|\\.millrace-.*|"    \

@@ -10,9 +10,9 @@
 
 #include "proto/base/check.h"
 
-#define PROBE_BYTES (16 << 10) /* up to this size, one read costs less than a mapping */
-#define PAGES_ASKED 1024       /* at a time */
-#define LOAD_BYTES  (128 << 10)
+constexpr int PROBE_BYTES = 16 << 10; /* up to this size, one read costs less than a mapping */
+constexpr int PAGES_ASKED = 1024;     /* at a time */
+constexpr int LOAD_BYTES = 128 << 10;
 
 /* The reads of a log go through many layers, none of which has to know of this. */
 static thread_local struct page_miss *only_cached;

@@ -9,7 +9,7 @@
 
 /* Pages are taken to stay in the cache for so long after they were written or checked. Later, they
  * may have come from the disk again. */
-#define PAGES_TRUSTED_MS 1000
+constexpr int PAGES_TRUSTED_MS = 1000;
 
 /* The first read that found its bytes missing. */
 struct page_miss {

@@ -11,12 +11,12 @@
 #include "proto/base/mutant.h"
 #include "proto/base/rng.h"
 
-#define FILE_NAME      "partition.metadata"
-#define FILE_BYTES_MAX 4096
-#define KEY            "topic_id: "
-#define KEY_MADE       "\nmade: "
-#define LINE_FOREIGN   "foreign: true\n"
-#define STRAYS_MAX     2 /* how many folders of one partition are kept aside */
+#define FILE_NAME "partition.metadata"
+constexpr int FILE_BYTES_MAX = 4096;
+#define KEY          "topic_id: "
+#define KEY_MADE     "\nmade: "
+#define LINE_FOREIGN "foreign: true\n"
+constexpr int STRAYS_MAX = 2; /* how many folders of one partition are kept aside */
 
 static int load(const struct fs *fs, const char *dir, struct uuid *topic_id, int64_t *made_ms,
                 bool *foreign)

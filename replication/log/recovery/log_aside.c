@@ -12,7 +12,7 @@
 #include "replication/log/log_internal.h"
 #include "replication/log/log_journal.h"
 
-#define COPY_CHUNK (1024 * 1024)
+constexpr int COPY_CHUNK = 1024 * 1024;
 
 int log_copy_bytes(const struct fs *fs, struct fs_file from, int64_t position, int64_t end,
                    const char *path)

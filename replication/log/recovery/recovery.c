@@ -34,9 +34,9 @@
 
 /* Below the recovery point, checksums are checked where that is cheap, and where the producers'
  * last batches are. */
-#define SMALL_BATCH_BYTES 4096
-#define NEWEST_BYTES      (8 << 20)
-#define FOLIO_BYTES_MAX   (2 << 20) /* the page cache only drops whole units */
+constexpr int SMALL_BATCH_BYTES = 4096;
+constexpr int NEWEST_BYTES = 8 << 20;
+constexpr int FOLIO_BYTES_MAX = 2 << 20; /* the page cache only drops whole units */
 
 static enum error_code open_error(struct log *log, const char *what, int err)
 {

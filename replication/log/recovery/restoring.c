@@ -12,7 +12,7 @@
 #include "replication/log/log_journal.h"
 #include "replication/log/segments/segment.h"
 
-#define PATH_SIZE (FS_PATH_MAX + 64)
+constexpr int PATH_SIZE = FS_PATH_MAX + 64;
 
 /* What the folder has. */
 struct look {

@@ -11,7 +11,7 @@
 #include "replication/log/log_start.h"
 
 /* A follower leaves a gap between segments if the offsets do not fit into one index. */
-#define GAP_OF_A_FOLLOWER (INT32_MAX - (1 << 24))
+constexpr int32_t GAP_OF_A_FOLLOWER = INT32_MAX - (1 << 24);
 
 struct walk {
     const struct survey *survey;

@@ -7,7 +7,7 @@
 
 #include "replication/log/segments/segment.h"
 
-#define FIRST_BYTES_MAX (HELD_PIECE_BYTES / 4) /* larger appends would save too few writes */
+constexpr int FIRST_BYTES_MAX = HELD_PIECE_BYTES / 4; /* larger appends would save too few writes */
 
 struct held_piece {
     atomic_int refs;

@@ -11,8 +11,8 @@
 
 #include "proto/wire.h"
 
-#define HELD_PIECE_BYTES (16 << 10) /* of one piece; a segment has one at most */
-#define HELD_PIECES_MAX  1536       /* of the process */
+constexpr int HELD_PIECE_BYTES = 16 << 10; /* of one piece; a segment has one at most */
+constexpr int HELD_PIECES_MAX = 1536;      /* of the process */
 
 struct segment;
 struct held_piece;

@@ -7,10 +7,10 @@
 
 #include "proto/wire.h"
 
-#define BLOCK_SIZE     4096
-#define VALUE_SIZE     4
-#define ENTRY_SIZE_MAX 12
-#define COUNT_MAX      (INT64_C(1) << 28) /* a larger file is no index */
+constexpr int BLOCK_SIZE = 4096;
+constexpr int VALUE_SIZE = 4;
+constexpr int ENTRY_SIZE_MAX = 12;
+constexpr int64_t COUNT_MAX = INT64_C(1) << 28; /* a larger file is no index */
 
 static size_t entry_size(const struct index *ix)
 {

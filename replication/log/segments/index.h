@@ -39,8 +39,8 @@ struct index {
     struct index_entry last; /* valid when count > 0 */
 };
 
-#define INDEX_OFFSET_KEY_SIZE 4
-#define INDEX_TIME_KEY_SIZE   8
+constexpr int INDEX_OFFSET_KEY_SIZE = 4;
+constexpr int INDEX_TIME_KEY_SIZE = 8;
 
 /* Begins with an empty index, and does not touch the file. `path` is copied. */
 void index_init(struct index *ix, const struct fs *fs, const char *path, int key_size);

@@ -96,8 +96,8 @@ void segment_path(const struct segment *seg, const char *suffix, char path[FS_PA
 [[nodiscard]] int segment_header_at(struct segment *seg, int64_t position, struct batch_header *h);
 /* Reads a batch and checks its checksum. The segment is acquired. `chunk` has room for
  * SEGMENT_CRC_CHUNK bytes. 0, -EBADMSG, or another -errno. */
-#define SEGMENT_CRC_CHUNK (64 * 1024)
-#define SEGMENT_CRC_FROM  21 /* the checksum covers the batch from its attributes on */
+constexpr int SEGMENT_CRC_CHUNK = 64 * 1024;
+constexpr int SEGMENT_CRC_FROM = 21; /* the checksum covers the batch from its attributes on */
 [[nodiscard]] int segment_check_crc(const struct segment *seg, int64_t position,
                                     const struct batch_header *h, uint8_t *chunk);
 /* Like segment_check_crc(), for a single batch of a segment that need not be acquired. */

@@ -7,7 +7,7 @@
 
 #include "replication/log/segments/segment.h"
 
-#define ENTRIES_TRIED_MAX 8 /* then the search begins at the segment's start */
+constexpr int ENTRIES_TRIED_MAX = 8; /* then the search begins at the segment's start */
 
 static int noted(struct segment *seg, int result)
 {

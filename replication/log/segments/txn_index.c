@@ -11,9 +11,9 @@
 #include "proto/wire.h"
 #include "replication/log/files/file_names.h"
 
-#define ENTRY_SIZE 34
-#define VERSION    0
-#define COUNT_MAX  (1 << 24) /* a larger file is no index */
+constexpr int ENTRY_SIZE = 34;
+constexpr int VERSION = 0;
+constexpr int COUNT_MAX = 1 << 24; /* a larger file is no index */
 
 void txn_index_init(struct txn_index *ix, const struct fs *fs, const char *path)
 {

@@ -8,11 +8,11 @@
 #include "replication/log/files/page_cache.h"
 #include "replication/replicas/replicas_internal.h"
 
-#define AROUND_BYTES ((int64_t)64 << 10) /* of a miss; the search reads on nearby */
+constexpr int64_t AROUND_BYTES = (int64_t)64 << 10; /* of a miss; the search reads on nearby */
 /* Larger ranges are read one after the other, with the kernel's own read-ahead. All at once, they
  * would fill the disk's queue, and the producers' syncs would wait behind them. */
-#define AHEAD_BYTES_MAX (128 << 10)
-#define WAITING_MS      10000
+constexpr int AHEAD_BYTES_MAX = 128 << 10;
+constexpr int WAITING_MS = 10000;
 
 struct cold_read {
     struct replica *r; /* with a reference */

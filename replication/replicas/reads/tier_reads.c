@@ -5,8 +5,8 @@
 #include "replication/partition/partition_tier.h"
 #include "replication/replicas/replicas_internal.h"
 
-#define WAIT_MS  15000
-#define AGAIN_MS 250 /* a load that has failed is only begun again by a read */
+constexpr int WAIT_MS = 15000;
+constexpr int AGAIN_MS = 250; /* a load that has failed is only begun again by a read */
 
 void replicas_set_tier(struct replicas *rs, struct tier_reader *reader)
 {

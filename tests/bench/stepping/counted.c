@@ -12,7 +12,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#define LOCKS_MAX 65536
+constexpr int LOCKS_MAX = 65536;
 
 /* counts.py has the same layout, and sets it to zero. */
 struct counted {

@@ -9,7 +9,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#define STEP_MS 10
+constexpr int STEP_MS = 10;
 
 int fdatasync(int fd)
 {

@@ -13,14 +13,14 @@
 #include "tests/sim/disk.h"
 #include "tests/sim/flush/threads.h"
 
-#define PARTITIONS 6
-#define ROUNDS     30
-#define SELF       1
-#define OTHER      2
-#define UNIT       64
-#define IDLE_US    50000   /* far less than a tick, which would make up for a forgotten flush */
-#define HEALING_US 2000000 /* after a full disk, flushes wait for ticks */
-#define LARGE      50000
+constexpr int PARTITIONS = 6;
+constexpr int ROUNDS = 30;
+constexpr int SELF = 1;
+constexpr int OTHER = 2;
+constexpr int UNIT = 64;
+constexpr int IDLE_US = 50000; /* far less than a tick, which would make up for a forgotten flush */
+constexpr int HEALING_US = 2000000; /* after a full disk, flushes wait for ticks */
+constexpr int LARGE = 50000;
 
 enum counter { ACKS, POWER_CUTS, ENTRIES, REFUSALS, DRAINED, HOLDING, CUTS, OFFLINE, COUNTERS };
 static const char *const names[] = {"acks",    "power_cuts", "entries",     "refusals",

@@ -12,12 +12,12 @@
 #include "proto/base/thread.h"
 #include "proto/base/vec.h"
 
-#define STACK_BYTES   (512 << 10)
-#define LOCALS_BYTES  8192
-#define NEVER         INT64_MAX
-#define SWITCH_ONE_IN 8 /* locks */
-#define START_US      INT64_C(1000000000)
-#define STUCK_US      (2 * START_US)
+constexpr int STACK_BYTES = 512 << 10;
+constexpr int LOCALS_BYTES = 8192;
+constexpr int64_t NEVER = INT64_MAX;
+constexpr int SWITCH_ONE_IN = 8; /* locks */
+constexpr int64_t START_US = INT64_C(1000000000);
+constexpr int64_t STUCK_US = 2 * START_US;
 
 struct thread {
     ucontext_t context;

@@ -8,7 +8,7 @@
 
 #include "tests/sim/groups/world.h"
 
-#define JOIN_MS 2000
+constexpr int JOIN_MS = 2000;
 
 /* --- The coordinator's side --- */
 

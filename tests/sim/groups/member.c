@@ -8,8 +8,8 @@
 
 #include "tests/sim/groups/world.h"
 
-#define ANSWER_MS 250
-#define AGAIN_MS  20
+constexpr int ANSWER_MS = 250;
+constexpr int AGAIN_MS = 20;
 
 struct letter *letter_new(struct world *w, int i, enum letter_kind kind)
 {

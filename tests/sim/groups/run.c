@@ -6,7 +6,7 @@
 #include "tests/sim/cli.h"
 #include "tests/sim/groups/world.h"
 
-#define WELL_MS 1500
+constexpr int WELL_MS = 1500;
 
 void fail(struct world *w, const char *fmt, ...)
 {

@@ -22,18 +22,18 @@
 #include "proto/base/vec.h"
 #include "tests/sim/journal.h"
 
-#define NODES           3
-#define MEMBERS         5
-#define PARTITIONS      6
-#define OTHERS_MAX      (2 * MEMBERS) /* includes members that have just left */
-#define NAME_SIZE       64
-#define GROUP           "g"
-#define TOPIC           "t"
-#define SESSION_MS      600
-#define HEARTBEAT_MS    60
-#define REBALANCE_MS    5000
-#define FAULTS_UNTIL_MS 12000
-#define END_MS          25000
+constexpr int NODES = 3;
+constexpr int MEMBERS = 5;
+constexpr int PARTITIONS = 6;
+constexpr int OTHERS_MAX = 2 * MEMBERS; /* includes members that have just left */
+constexpr int NAME_SIZE = 64;
+#define GROUP "g"
+#define TOPIC "t"
+constexpr int SESSION_MS = 600;
+constexpr int HEARTBEAT_MS = 60;
+constexpr int REBALANCE_MS = 5000;
+constexpr int FAULTS_UNTIL_MS = 12000;
+constexpr int END_MS = 25000;
 
 enum letter_kind { LETTER_HEARTBEAT, LETTER_COMMIT, LETTER_FETCH, LETTER_JOIN, LETTER_SYNC };
 

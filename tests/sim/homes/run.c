@@ -3,9 +3,9 @@
 
 #include "tests/sim/homes/world.h"
 
-#define FAULTS_MS 2000
-#define END_MS    2500
-#define ANSWER_MS 25
+constexpr int FAULTS_MS = 2000;
+constexpr int END_MS = 2500;
+constexpr int ANSWER_MS = 25;
 
 static const char *const names[COUNTERS] = {
     "simulated_ms", "loads",  "stored",   "fenced",        "repeats",      "failovers",

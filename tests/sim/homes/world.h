@@ -8,9 +8,9 @@
 #include "replication/queues/state_partition.h"
 #include "tests/sim/cli.h"
 
-#define QUEUES     3
-#define OFFSETS    64 /* a partition grows up to this size */
-#define TAIL_BYTES 1500
+constexpr int QUEUES = 3;
+constexpr int OFFSETS = 64; /* a partition grows up to this size */
+constexpr int TAIL_BYTES = 1500;
 
 enum counter {
     SIMULATED_MS,

@@ -9,7 +9,7 @@
 #include "replication/log/files/partition_metadata.h"
 #include "tests/sim/outages/world.h"
 
-#define JOURNAL_UNIT_BYTES 64
+constexpr int JOURNAL_UNIT_BYTES = 64;
 
 static int note_journal(void *arg, int64_t id)
 {

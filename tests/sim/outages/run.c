@@ -14,7 +14,7 @@
 #include "replication/log/recovery/log_aside.h"
 #include "tests/sim/outages/world.h"
 
-#define STEPS 24
+constexpr int STEPS = 24;
 
 static struct world w;
 

@@ -6,12 +6,12 @@
 #include "tests/sim/cli.h"
 #include "tests/sim/disk.h"
 
-#define DATA        "/data"
-#define FOLDER      DATA "/t-0"
-#define OFFSETS_MAX 512
-#define KEYS        4
-#define NOW_MS      1000
-#define TEXT_SIZE   32
+#define DATA   "/data"
+#define FOLDER DATA "/t-0"
+constexpr int OFFSETS_MAX = 512;
+constexpr int KEYS = 4;
+constexpr int NOW_MS = 1000;
+constexpr int TEXT_SIZE = 32;
 
 enum producer_id { BUSY = 7, TRANSACTIONAL, IDLE };
 enum kind { NOTHING, PLAIN, OF_IDLE, IN_TXN, COMMIT, ABORT };

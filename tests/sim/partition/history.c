@@ -7,7 +7,7 @@
 #include "replication/log/log_parts.h"
 #include "tests/sim/partition/world.h"
 
-#define RECORDS_MAX 3 /* of a batch */
+constexpr int RECORDS_MAX = 3; /* of a batch */
 #define UNKNOWN_ENTRY                                                                              \
     ((struct entry){UNKNOWN, .header.producer_id = -1, .timestamp = -1, .may_lack = true})
 

@@ -6,7 +6,7 @@
 #include "replication/log/log_owner.h"
 #include "tests/sim/partition/world.h"
 
-#define END_MS (START_MS + 300000)
+constexpr int END_MS = START_MS + 300000;
 
 #define COUNTER_NAME(name) #name,
 static const char *const names[COUNTERS] = {COUNTED(COUNTER_NAME)};

@@ -4,8 +4,8 @@
 
 #include "tests/sim/partition/world.h"
 
-#define LIST_KEYS 7
-#define COMMIT    STORE_OPS
+constexpr int LIST_KEYS = 7;
+#define COMMIT STORE_OPS
 
 struct event {
     struct node *node;

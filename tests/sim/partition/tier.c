@@ -5,7 +5,7 @@
 #include "replication/partition/partition_retention.h"
 #include "tests/sim/partition/world.h"
 
-#define STACK_BYTES (256 << 10)
+constexpr int STACK_BYTES = 256 << 10;
 
 void tier_plan(struct world *w)
 {

@@ -31,15 +31,15 @@
 #include "tests/sim/cli.h"
 #include "tests/sim/disk.h"
 
-#define NODES           4
-#define REPLICAS        3
-#define KEYS            60
-#define STEP_MS         20
-#define START_MS        1000000
-#define FAULTS_UNTIL_MS (START_MS + 20000)
-#define DELETE_DELAY_MS 500
-#define PREFIX          "cluster/"
-#define TOPIC_ID        ((struct uuid){{1}})
+constexpr int NODES = 4;
+constexpr int REPLICAS = 3;
+constexpr int KEYS = 60;
+constexpr int STEP_MS = 20;
+constexpr int START_MS = 1000000;
+constexpr int FAULTS_UNTIL_MS = START_MS + 20000;
+constexpr int DELETE_DELAY_MS = 500;
+#define PREFIX   "cluster/"
+#define TOPIC_ID ((struct uuid){{1}})
 
 /* A cluster's producers, counted from its first producer id. */
 enum producer_number { IDEMPOTENT, FIRST_TXN, FIRST_RARE = FIRST_TXN + 2, PRODUCERS = 8 };

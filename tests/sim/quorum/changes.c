@@ -11,10 +11,10 @@
 #include "coord/metadata/voters.h"
 #include "tests/sim/quorum/world.h"
 
-#define ROUNDS      2
-#define CHANGING_MS 8000 /* for all changes of a round */
-#define ELECTION_MS 3000 /* twelve election timeouts: votes may be split */
-#define RESTED_MS   60000
+constexpr int ROUNDS = 2;
+constexpr int CHANGING_MS = 8000; /* for all changes of a round */
+constexpr int ELECTION_MS = 3000; /* twelve election timeouts: votes may be split */
+constexpr int RESTED_MS = 60000;
 
 static void room_set(bool is_short)
 {

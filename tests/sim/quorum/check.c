@@ -30,7 +30,7 @@ void check_leads(struct member *m)
         m->fuse = 1 + (int)rng_below(&world->faults, 30);
 }
 
-#define LATE_MS 3500 /* how long an abandoned batch may still be in flight */
+constexpr int LATE_MS = 3500; /* how long an abandoned batch may still be in flight */
 
 /* --- The state machine: the linker replaces metadata_apply() with this --- */
 

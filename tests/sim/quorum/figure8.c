@@ -10,8 +10,8 @@
  */
 #include "tests/sim/quorum/world.h"
 
-#define BEGIN_MS 2500
-#define STAGE_MS 3000 /* a stage that takes longer was spoiled by another fault */
+constexpr int BEGIN_MS = 2500;
+constexpr int STAGE_MS = 3000; /* a stage that takes longer was spoiled by another fault */
 
 enum stage { NOT_YET, FIRST_ALONE, SECOND_ALONE, OLD_ENTRY_SPREADS, OLD_ENTRY_HAS_MAJORITY, OVER };
 

@@ -5,7 +5,7 @@
 #include "coord/metadata/voters.h"
 #include "tests/sim/quorum/world.h"
 
-#define WAITING_MAX 6
+constexpr int WAITING_MAX = 6;
 
 struct request {
     struct member *m;

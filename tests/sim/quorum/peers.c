@@ -10,7 +10,7 @@
 #include "coord/quorum/quorum_segments.h"
 #include "tests/sim/quorum/world.h"
 
-#define ANSWER_MS 400 /* after this time a connection counts as broken */
+constexpr int ANSWER_MS = 400; /* after this time a connection counts as broken */
 
 /* --- The marker: written atomically --- */
 

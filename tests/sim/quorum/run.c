@@ -8,8 +8,9 @@
 #include "tests/sim/cli.h"
 #include "tests/sim/quorum/world.h"
 
-#define WELL_MS 1000  /* the load ends once the cluster was healthy for this long */
-#define REST_MS 15000 /* time for all nodes to catch up, even if a snapshot is sent again */
+constexpr int WELL_MS = 1000; /* the load ends once the cluster was healthy for this long */
+constexpr int REST_MS =
+    15000; /* time for all nodes to catch up, even if a snapshot is sent again */
 
 struct world *world;
 struct member *running;

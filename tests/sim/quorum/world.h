@@ -27,13 +27,13 @@
 #include "proto/base/vec.h"
 #include "tests/sim/journal.h"
 
-#define MEMBERS_MAX     5
-#define VOTERS          3
-#define STEP_MS         10
-#define FAULTS_UNTIL_MS 12000
-#define END_MS          80000
+constexpr int MEMBERS_MAX = 5;
+constexpr int VOTERS = 3;
+constexpr int STEP_MS = 10;
+constexpr int FAULTS_UNTIL_MS = 12000;
+constexpr int END_MS = 80000;
 
-#define COMMAND_TIMEOUT_MS 1500
+constexpr int COMMAND_TIMEOUT_MS = 1500;
 
 /* The kind of callback that a process waits for, and still gets when it ends. */
 enum owed { OWED_NOTHING, OWED_IO, OWED_WORK };
@@ -179,7 +179,7 @@ struct batch_seen {
     int64_t sequence;
 };
 
-#define GRANTS 24
+constexpr int GRANTS = 24;
 
 /* A user, an ACL or a delegation token. */
 struct grant {

@@ -1,7 +1,7 @@
 /* The partition, as a list of batches. */
 #include "tests/sim/shares/world.h"
 
-#define BATCH_RECORDS_MAX 12
+constexpr int BATCH_RECORDS_MAX = 12;
 
 void log_produce(struct world *w)
 {

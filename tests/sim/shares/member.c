@@ -1,7 +1,7 @@
 /* The members. The fates say what each request should get, without a look at the state. */
 #include "tests/sim/shares/world.h"
 
-#define BYTES_A_RECORD 3000
+constexpr int BYTES_A_RECORD = 3000;
 
 /* A delivery has ended without an accept. Returns when the next one may be. */
 static int64_t fate_fail(struct world *w, struct fate *f, bool backoff)

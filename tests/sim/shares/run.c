@@ -3,8 +3,8 @@
 
 #include "tests/sim/shares/world.h"
 
-#define FAULTS_MS 20000
-#define END_MS    200000
+constexpr int FAULTS_MS = 20000;
+constexpr int END_MS = 200000;
 
 /* Each is the mean number of steps between two such events. 0: it does not happen. */
 struct plan {

@@ -13,9 +13,9 @@
 #include "replication/queues/wait_list.h"
 #include "tests/sim/cli.h"
 
-#define OFFSETS_MAX  700
-#define MEMBERS      5
-#define WALL_BASE_MS 1800000000000
+constexpr int OFFSETS_MAX = 700;
+constexpr int MEMBERS = 5;
+constexpr int64_t WALL_BASE_MS = 1800000000000;
 
 #define COUNTERS(X)                                                                                \
     X(simulated_ms)                                                                                \

@@ -7,10 +7,10 @@
 #include "proto/base/rng.h"
 #include "tests/sim/cli.h"
 
-#define STEPS   1500
-#define MIRROR  SLICE("other")
-#define TOPIC   SLICE("t")
-#define OPTIONS 8
+constexpr int STEPS = 1500;
+#define MIRROR SLICE("other")
+#define TOPIC  SLICE("t")
+constexpr int OPTIONS = 8;
 
 #define SUBMIT(s, name, ...) submit(s, COMMAND(name, &((struct name){__VA_ARGS__})))
 

@@ -6,10 +6,11 @@
 #include "proto/records.h"
 #include "tests/sim/sim.h"
 
-#define RETRY_MS 300
-#define AGAIN_MS 20
+constexpr int RETRY_MS = 300;
+constexpr int AGAIN_MS = 20;
 
-#define FORMER_PRODUCERS 1000000000 /* first id of the producers that exist from the start */
+constexpr int FORMER_PRODUCERS =
+    1000000000; /* first id of the producers that exist from the start */
 
 enum phase { PHASE_INIT, PHASE_WRITING, PHASE_OFFSETS, PHASE_ENDING };
 

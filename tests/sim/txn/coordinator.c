@@ -5,9 +5,9 @@
  */
 #include "tests/sim/node.h"
 
-#define AGAIN_MS  20
-#define MARKER_MS 400 /* a marker without an answer is sent again after this time */
-#define SCAN_MS   100
+constexpr int AGAIN_MS = 20;
+constexpr int MARKER_MS = 400; /* a marker without an answer is sent again after this time */
+constexpr int SCAN_MS = 100;
 
 /* --- Requests of clients --- */
 

@@ -15,8 +15,8 @@
 #include "coord/metadata/txn_ages.h"
 #include "proto/errors.h"
 
-#define TXN_IDS            2
-#define TXN_PARTITIONS_MAX 3
+constexpr int TXN_IDS = 2;
+constexpr int TXN_PARTITIONS_MAX = 3;
 
 struct sim;
 struct node;

@@ -8,7 +8,7 @@
 #include "tests/unit/unit.h"
 
 #define BYTES(s) {(const uint8_t *)(s), sizeof(s) - 1}
-#define MB       (1024u * 1024)
+constexpr unsigned MB = 1024u * 1024;
 
 static const char text[] =
     "millrace millrace millrace millrace millrace millrace millrace millrace "

@@ -6,8 +6,8 @@
 #include "proto/base/thread.h"
 #include "tests/unit/unit.h"
 
-#define WRITERS  4
-#define MESSAGES 2000
+constexpr int WRITERS = 4;
+constexpr int MESSAGES = 2000;
 
 struct note {
     struct inbox_message message;

@@ -2,8 +2,8 @@
 #include "proto/text/position.h"
 #include "tests/unit/unit.h"
 
-#define NOW_MS  1771063200000 /* 2026-02-14T10:00:00Z */
-#define HOUR_MS 3600000
+constexpr int64_t NOW_MS = 1771063200000; /* 2026-02-14T10:00:00Z */
+constexpr int HOUR_MS = 3600000;
 
 static void reads(const char *text, struct position from, struct position to)
 {

@@ -7,8 +7,8 @@
 #include "tests/unit/unit.h"
 
 #define BYTES(s) {(const uint8_t *)(s), sizeof(s) - 1}
-#define LIMIT    (1u << 20)
-#define T0       1700000000000
+constexpr unsigned LIMIT = 1u << 20;
+constexpr int64_t T0 = 1700000000000;
 
 /* One batch in each codec, made by kafka-clients 4.4.0: producer 4711, epoch 2, sequence 9, leader
  * epoch 5; records (T0, k1, "value one", headers h=x and n=null), (T0+5, null, "value two"),

@@ -5,7 +5,7 @@
 #include "proto/wire.h"
 #include "tests/unit/unit.h"
 
-#define HEAD_SIZE 34 /* of format 1, with a null key */
+constexpr int HEAD_SIZE = 34; /* of format 1, with a null key */
 
 static void message_append(struct buffer *out, int64_t offset, int codec, struct slice value)
 {

@@ -13,9 +13,9 @@
 #include "replication/replicas/replicas.h"
 #include "tests/unit/replication/log/log_fixture.h"
 
-#define FDS_MAX 4096
-#define WAIT_S  20 /* timeout for expected events; long, because the machine may be busy */
-#define ME      1
+constexpr int FDS_MAX = 4096;
+constexpr int WAIT_S = 20; /* timeout for expected events; long, because the machine may be busy */
+constexpr int ME = 1;
 
 /* Counts, blocks or fails the syncs of some files. By default these are the *.log files. */
 static struct gate {

@@ -6,7 +6,7 @@
 #include "replication/verify/checksums.h"
 #include "tests/unit/await.h"
 
-#define END 41
+constexpr int END = 41;
 
 static struct replicas *rs;
 static struct replica *r;

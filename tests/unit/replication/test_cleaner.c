@@ -2,8 +2,8 @@
 #include "replication/replicas/node_clock.h"
 #include "tests/unit/await.h"
 
-#define UPDATES 300
-#define DAY_MS  (INT64_C(24) * 3600 * 1000)
+constexpr int UPDATES = 300;
+constexpr int64_t DAY_MS = INT64_C(24) * 3600 * 1000;
 
 /* --- Replacements for the clocks of proto/base/clock.h; tests can set the wall clock --- */
 

@@ -5,10 +5,10 @@
 #include "replication/verify/newest.h"
 #include "tests/unit/unit.h"
 
-#define RECORDS   200
-#define KEYS      60
-#define TOMBSTONE 0
-#define GONE      (-1)
+constexpr int RECORDS = 200;
+constexpr int KEYS = 60;
+constexpr int TOMBSTONE = 0;
+constexpr int GONE = -1;
 
 struct model {
     bool compacted;

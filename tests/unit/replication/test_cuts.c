@@ -7,8 +7,8 @@
 #include "replication/partition/cut.h"
 #include "replication/partition/partition_internal.h"
 
-#define END       10
-#define WATERMARK 6
+constexpr int END = 10;
+constexpr int WATERMARK = 6;
 
 struct row {
     const char *name, *who, *records, *isr, *store, *own;

@@ -4,7 +4,7 @@
 
 #include "replication/replicas/replicas_internal.h"
 
-#define PARTITIONS 4
+constexpr int PARTITIONS = 4;
 
 static atomic_bool dead; /* the second folder has failed */
 

@@ -8,11 +8,11 @@
 #include "proto/base/waiting.h"
 #include "replication/disk/disk.h"
 
-#define MS    1000
-#define S     1000000
-#define MIB   (1 << 20)
-#define LEAST DISK_BUDGET_WRITE_BYTES_MIN
-#define PIECE DISK_BUDGET_FREE_BYTES
+constexpr int MS = 1000;
+constexpr int S = 1000000;
+constexpr int MIB = 1 << 20;
+constexpr int LEAST = DISK_BUDGET_WRITE_BYTES_MIN;
+constexpr int PIECE = DISK_BUDGET_FREE_BYTES;
 
 /* Writes for a second to a disk of this speed, and returns the time of the last piece. */
 static int64_t write_for_a_second(struct disk_budget *b, int64_t bytes_a_us, int64_t sync_us)
@@ -109,7 +109,7 @@ TEST(a_follower_hurries_once_its_leader_waits_for_it)
 
 /* --- Real files --- */
 
-#define FILE_BYTES (3 * PIECE)
+constexpr int FILE_BYTES = 3 * PIECE;
 
 static struct {
     int cuts, folder_syncs;

@@ -6,8 +6,8 @@
 #include "replication/partition/partition.h"
 #include "tests/unit/unit.h"
 
-#define BACKOFF_MS 50
-#define PARTITIONS 4
+constexpr int BACKOFF_MS = 50;
+constexpr int PARTITIONS = 4;
 
 /* A follower's partitions 0..3 and their positions. In a request's text, "0@5" fetches partition 0
  * at offset 5, and "-1" forgets partition 1. A stream begins with "0>5", and goes on with "0=5". */

@@ -7,7 +7,7 @@
 
 #include "replication/replicas/replicas_internal.h"
 
-#define CENTURY_MS (INT64_C(100) * 365 * 24 * 3600 * 1000)
+constexpr int64_t CENTURY_MS = INT64_C(100) * 365 * 24 * 3600 * 1000;
 
 /* The partitions in the order in which their segments were synced. */
 static struct {

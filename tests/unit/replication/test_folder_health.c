@@ -5,7 +5,7 @@
 #include "replication/disk/meter.h"
 #include "replication/replicas/folder_health.h"
 
-#define S 1000000
+constexpr int S = 1000000;
 
 TEST(the_quickest_sync_of_a_second_counts_and_later_the_last)
 {

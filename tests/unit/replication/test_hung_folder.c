@@ -13,8 +13,8 @@
 #include "replication/replicas/recovering.h"
 #include "replication/replicas/replicas_internal.h"
 
-#define HARMED 0 /* even partitions are in this folder, odd ones in the other */
-#define LARGE  100000
+constexpr int HARMED = 0; /* even partitions are in this folder, odd ones in the other */
+constexpr int LARGE = 100000;
 
 static struct replicas_options options;
 static const char *dirs[] = {folders[0], folders[1]};

@@ -6,8 +6,8 @@
 #include "replication/replicas/replicas_internal.h"
 #include "replication/replicas/watch.h"
 
-#define CONSUMER (-1)
-#define LAG_MS   600000 /* as in apply() */
+constexpr int CONSUMER = -1;
+constexpr int LAG_MS = 600000; /* as in apply() */
 
 /* A leader with one committed record, and a session. */
 struct scene {

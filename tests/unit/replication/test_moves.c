@@ -8,7 +8,7 @@
 #include "replication/replicas/replicas_internal.h"
 #include "tests/unit/await.h"
 
-#define RECORDS 200
+constexpr int RECORDS = 200;
 
 /* --- A crash during the move: from some operation on, every change fails --- */
 

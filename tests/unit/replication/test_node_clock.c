@@ -2,8 +2,8 @@
 #include "replication/replicas/node_clock.h"
 #include "tests/unit/unit.h"
 
-#define WALL_MS  INT64_C(1700000000000)
-#define MONTH_MS (INT64_C(30) * 24 * 3600 * 1000)
+constexpr int64_t WALL_MS = INT64_C(1700000000000);
+constexpr int64_t MONTH_MS = INT64_C(30) * 24 * 3600 * 1000;
 
 TEST(a_node_that_starts_with_a_wrong_clock_expires_nothing_until_it_is_right)
 {

@@ -8,8 +8,8 @@
 
 #include "replication/replicas/replicas_internal.h"
 
-#define RECORDS     4
-#define PATIENCE_MS 20
+constexpr int RECORDS = 4;
+constexpr int PATIENCE_MS = 20;
 
 struct node {
     struct replicas *rs; /* NULL: stopped */

@@ -3,9 +3,9 @@
 
 #include "replication/partition/partition_retention.h"
 
-#define RETENTION_MS 3600000
-#define WRITTEN_MS   1000
-#define RECORDS      4
+constexpr int RETENTION_MS = 3600000;
+constexpr int WRITTEN_MS = 1000;
+constexpr int RECORDS = 4;
 
 static int64_t clock_ms = 10;
 

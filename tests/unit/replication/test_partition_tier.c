@@ -5,9 +5,9 @@
 #include "replication/partition/partition_waits.h"
 #include "replication/tier/job_internal.h"
 
-#define SELF  1
-#define OTHER 2
-#define END   30
+constexpr int SELF = 1;
+constexpr int OTHER = 2;
+constexpr int END = 30;
 
 /* It has copied a compacted log: offsets 0 to 4 of epoch 1, 10 to 14 of epoch 3, and 25 to 29 of
  * epoch 5. */

@@ -611,8 +611,8 @@ REPLICAS_TEST(strays_are_kept_each_under_a_name_of_its_own)
 
 /* --- All at once --- */
 
-#define STRESS_RECORDS 300
-#define STRESS_THREADS 3
+constexpr int STRESS_RECORDS = 300;
+constexpr int STRESS_THREADS = 3;
 
 struct stress {
     struct replicas *rs;

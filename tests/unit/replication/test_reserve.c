@@ -2,7 +2,7 @@
  * again. */
 #include "replicas_fixture.h"
 
-#define RESERVE (1 << 20)
+constexpr int RESERVE = 1 << 20;
 
 static atomic_bool disk_full;
 static _Atomic int64_t free_bytes;

@@ -2,7 +2,7 @@
 #include "replication/partition/sender.h"
 #include "tests/unit/unit.h"
 
-#define WINDOW 1000
+constexpr int WINDOW = 1000;
 
 static void sent(struct sender *s, struct sender_part *p, int64_t bytes, int64_t end_offset)
 {

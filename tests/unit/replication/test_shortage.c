@@ -8,7 +8,7 @@
 #include "replication/log/log_start.h"
 #include "replication/replicas/replicas_internal.h"
 
-#define PARTITIONS 3
+constexpr int PARTITIONS = 3;
 
 static atomic_bool none_left;
 static atomic_int refused;
@@ -99,8 +99,8 @@ REPLICAS_TEST(a_log_that_found_no_descriptor_at_the_start_is_opened_later)
 
 /* --- A shortage in the middle of a change of the log's files --- */
 
-#define RECORDS   6
-#define COMMITTED 2
+constexpr int RECORDS = 6;
+constexpr int COMMITTED = 2;
 
 static enum error_code take_role(struct replicas *rs, int32_t leader, int32_t epoch)
 {

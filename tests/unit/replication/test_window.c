@@ -2,7 +2,7 @@
 #include "replication/partition/window.h"
 #include "tests/unit/unit.h"
 
-#define MIB (1 << 20)
+constexpr int MIB = 1 << 20;
 
 /* No other answer has come lately. */
 static int64_t after_answer(int64_t link_bytes, int64_t bytes, int64_t took_ms)

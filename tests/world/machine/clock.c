@@ -8,7 +8,7 @@
 
 /* A condition variable does not tell which clock it uses. But no host is up for ten years, and no
  * wall clock is set before 1980. */
-#define WALL_NS_MIN (INT64_C(10) * 365 * 86400 * SECOND_NS)
+constexpr int64_t WALL_NS_MIN = INT64_C(10) * 365 * 86400 * SECOND_NS;
 
 thread_local bool clock_ticks_in_driver;
 

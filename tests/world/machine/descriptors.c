@@ -14,7 +14,7 @@
 #include "tests/world/machine/disk.h"
 #include "tests/world/machine/turns.h"
 
-#define DESCRIPTORS_MAX 65536
+constexpr int DESCRIPTORS_MAX = 65536;
 #define OUTPUT_OF(host) ((void *)(uintptr_t)(64 + (host)))
 
 static struct descriptor descriptors[DESCRIPTORS_MAX];

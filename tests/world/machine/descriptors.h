@@ -11,7 +11,7 @@
 
 #pragma GCC visibility push(hidden)
 
-#define AT_OWN_POSITION (-1)
+constexpr int AT_OWN_POSITION = -1;
 
 struct descriptor {
     struct socket socket; /* of a TCP socket */

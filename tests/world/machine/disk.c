@@ -10,11 +10,11 @@
 #include "tests/world/machine/clock.h"
 #include "tests/world/machine/turns.h"
 
-#define OPERATION_BYTES (256 << 10)
-#define BLOCK_BYTES     (256 << 10)      /* the kernel reads so much ahead */
-#define BURST_NS        (SECOND_NS / 10) /* so much of an unused budget is kept */
-#define SYNC_OF(host)   ((void *)(uintptr_t)(16 + (host)))
-#define HANG_LOOK_NS    (20 * MS_NS)
+constexpr int OPERATION_BYTES = 256 << 10;
+constexpr int BLOCK_BYTES = 256 << 10;       /* the kernel reads so much ahead */
+constexpr int64_t BURST_NS = SECOND_NS / 10; /* so much of an unused budget is kept */
+#define SYNC_OF(host) ((void *)(uintptr_t)(16 + (host)))
+constexpr int64_t HANG_LOOK_NS = 20 * MS_NS;
 
 struct disk *disk_at(const char *path)
 {

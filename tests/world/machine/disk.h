@@ -14,7 +14,7 @@
 
 #include "tests/world/machine/shared.h"
 
-#define PAGE_BYTES 4096
+constexpr int PAGE_BYTES = 4096;
 
 #pragma GCC visibility push(hidden)
 

@@ -11,7 +11,7 @@
 #include "tests/world/machine/disk.h"
 #include "tests/world/machine/turns.h"
 
-#define CACHED_NS (100 * MS_NS) /* a file stays in the page cache at least so long */
+constexpr int64_t CACHED_NS = 100 * MS_NS; /* a file stays in the page cache at least so long */
 
 /* Returns the file of a descriptor, also if fopen() or opendir() has made it. */
 static struct file *file_of(int fd, struct stat64 *st)

@@ -6,12 +6,12 @@
 
 #include <stdint.h>
 
-#define HOSTS     12 /* host 0 runs the driver; host N has the address 127.0.1.N */
-#define DISKS     3  /* of each host; disk D of host N is the folder ROOT "/N/D" */
-#define ROOT      "/dev/shm/world"
-#define ANY_PORT  (-1)
-#define SECOND_NS INT64_C(1000000000)
-#define MS_NS     INT64_C(1000000)
+constexpr int HOSTS = 12; /* host 0 runs the driver; host N has the address 127.0.1.N */
+constexpr int DISKS = 3;  /* of each host; disk D of host N is the folder ROOT "/N/D" */
+#define ROOT "/dev/shm/world"
+constexpr int ANY_PORT = -1;
+constexpr int64_t SECOND_NS = INT64_C(1000000000);
+constexpr int64_t MS_NS = INT64_C(1000000);
 
 enum hang { HANGS_NEVER, HANGS_IN_SYNCS, HANGS_IN_CHANGES };
 

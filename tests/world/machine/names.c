@@ -12,7 +12,7 @@
 #include "tests/world/machine/descriptors.h"
 #include "tests/world/machine/disk.h"
 
-#define FIRST_DEVICE 1000
+constexpr int FIRST_DEVICE = 1000;
 
 static const char *absolute(int folder_fd, const char *name, char path[PATH_MAX])
 {

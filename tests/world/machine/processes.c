@@ -18,10 +18,10 @@
 #include "tests/world/machine/tcp.h"
 #include "tests/world/machine/turns.h"
 
-#define SIGNALS       ((void *)1)
-#define FIRST_NS      (1000 * SECOND_NS)
-#define GAVE_UP       70
-#define STILL_RUNNING (-1)
+#define SIGNALS ((void *)1)
+constexpr int64_t FIRST_NS = 1000 * SECOND_NS;
+constexpr int GAVE_UP = 70;
+constexpr int STILL_RUNNING = -1;
 
 struct shared *shared;
 int own_process, own_host;

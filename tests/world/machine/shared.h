@@ -10,16 +10,16 @@
 
 #include "tests/world/machine/model.h"
 
-#define PROCESSES_MAX   16384 /* in all; a number is not used again */
-#define THREADS_MAX     1024
-#define CONNECTIONS_MAX 4096
-#define PACKETS_MAX     (1 << 18)
-#define FILES_MAX       (1 << 18)
-#define RING_BYTES      (INT64_C(8) << 20)
-#define CHANGES_BYTES   (INT64_C(512) << 20)
-#define COLD_WORDS      8
-#define NEVER           INT64_MAX
-#define NOBODY          (-1)
+constexpr int PROCESSES_MAX = 16384; /* in all; a number is not used again */
+constexpr int THREADS_MAX = 1024;
+constexpr int CONNECTIONS_MAX = 4096;
+constexpr int PACKETS_MAX = 1 << 18;
+constexpr int FILES_MAX = 1 << 18;
+constexpr int64_t RING_BYTES = INT64_C(8) << 20;
+constexpr int64_t CHANGES_BYTES = INT64_C(512) << 20;
+constexpr int COLD_WORDS = 8;
+constexpr int64_t NEVER = INT64_MAX;
+constexpr int NOBODY = -1;
 
 /* The C library's function of this name. */
 #define REAL(name)                                                                                 \

@@ -13,7 +13,7 @@
 #include "tests/world/machine/descriptors.h"
 #include "tests/world/machine/turns.h"
 
-#define FIRST_ADDRESS 0x7f000100 /* 127.0.1.0 */
+constexpr int FIRST_ADDRESS = 0x7f000100; /* 127.0.1.0 */
 
 /* The kernel's struct tcp_info goes on where that of the C library ends. */
 struct long_tcp_info {

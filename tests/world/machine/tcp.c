@@ -12,20 +12,20 @@
 #include "tests/world/machine/turns.h"
 
 /* These are Linux's. */
-#define SEGMENT_BYTES      1448
-#define FIRST_BACKOFF_NS   (200 * MS_NS)
-#define SYN_BACKOFF_NS     SECOND_NS
-#define BACKOFF_NS_MAX     (120 * SECOND_NS)
-#define CONNECT_TIMEOUT_NS (127 * SECOND_NS)
-#define DATA_TIMEOUT_NS    (925 * SECOND_NS)
-#define ORPHAN_TIMEOUT_NS  (100 * SECOND_NS)
-#define PROBES_MAX         9
-#define THIN_SEGMENTS_MAX  3
-#define THIN_REPEATS_MAX   6
-#define FIRST_OWN_PORT     32768
+constexpr int SEGMENT_BYTES = 1448;
+constexpr int64_t FIRST_BACKOFF_NS = 200 * MS_NS;
+constexpr int64_t SYN_BACKOFF_NS = SECOND_NS;
+constexpr int64_t BACKOFF_NS_MAX = 120 * SECOND_NS;
+constexpr int64_t CONNECT_TIMEOUT_NS = 127 * SECOND_NS;
+constexpr int64_t DATA_TIMEOUT_NS = 925 * SECOND_NS;
+constexpr int64_t ORPHAN_TIMEOUT_NS = 100 * SECOND_NS;
+constexpr int PROBES_MAX = 9;
+constexpr int THIN_SEGMENTS_MAX = 3;
+constexpr int THIN_REPEATS_MAX = 6;
+constexpr int FIRST_OWN_PORT = 32768;
 
 /* Connections take turns on a thin link, each for so long. */
-#define SHARE_NS (5 * MS_NS)
+constexpr int64_t SHARE_NS = 5 * MS_NS;
 
 enum kind { SYN, SYN_ACK, DATA, RESET, SEND_AGAIN, PROBE, WINDOW_PROBE };
 

@@ -11,8 +11,8 @@
 
 /* A set of operations: bit 1 << enum acl_operation. */
 #define ACCESS(operation) (1U << (operation))
-#define ACCESS_NOTHING    0U
-#define ACCESS_EVERYTHING 0xfff8U /* ACL_READ to ACL_TWO_PHASE_COMMIT */
+constexpr unsigned ACCESS_NOTHING = 0U;
+constexpr unsigned ACCESS_EVERYTHING = 0xfff8U; /* ACL_READ to ACL_TWO_PHASE_COMMIT */
 
 /* Sorted by acl_compare(). A decision looks up what it needs, so it takes no longer with more
  * ACLs. */

@@ -6,9 +6,9 @@
 #include "proto/base/buffer.h"
 #include "proto/base/map.h"
 
-#define REMEMBERED_MAX 1000 /* decisions */
-#define LOGGED_MAX     100  /* refusals, so that a client cannot fill the log */
-#define NAME_SIZE_MAX  249  /* of a topic; decisions about longer names are not remembered */
+constexpr int REMEMBERED_MAX = 1000; /* decisions */
+constexpr int LOGGED_MAX = 100;      /* refusals, so that a client cannot fill the log */
+constexpr int NAME_SIZE_MAX = 249; /* of a topic; decisions about longer names are not remembered */
 
 struct permits {
     struct buffer names; /* `client` points into them */
@@ -21,8 +21,8 @@ struct permits {
     struct map decisions;
 };
 
-#define KEPT         1U /* always set, so that no value is NULL; operations begin at bit 3 */
-#define LOGGED_SHIFT 16 /* the operations whose refusal was logged */
+constexpr unsigned KEPT = 1U; /* always set, so that no value is NULL; operations begin at bit 3 */
+constexpr int LOGGED_SHIFT = 16; /* the operations whose refusal was logged */
 
 struct permits *permits_new(const struct access_settings *settings, const struct principal *who,
                             struct slice address, bool trusted)

@@ -10,9 +10,9 @@
 #include "proto/text/names.h"
 #include "proto/text/text_file.h"
 
-#define OAUTH     "sasl.oauthbearer."
-#define URL       OAUTH "token.endpoint.url"
-#define SHOWN_MAX 200 /* of a text from the provider */
+#define OAUTH "sasl.oauthbearer."
+#define URL   OAUTH "token.endpoint.url"
+constexpr int SHOWN_MAX = 200; /* of a text from the provider */
 
 struct client_token {
     const struct settings *settings;

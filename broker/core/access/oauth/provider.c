@@ -16,9 +16,9 @@
 #include "proto/base/thread.h"
 
 #define DESCRIPTION_PATH "/.well-known/openid-configuration"
-#define DESCRIPTION_MS   3600000 /* then it is read again */
-#define HASH_TEXT_SIZE   44      /* SHA-256 in base64 without padding, and a NUL */
-#define SHOWN_MAX        200     /* of a text from the provider */
+constexpr int DESCRIPTION_MS = 3600000; /* then it is read again */
+constexpr int HASH_TEXT_SIZE = 44;      /* SHA-256 in base64 without padding, and a NUL */
+constexpr int SHOWN_MAX = 200;          /* of a text from the provider */
 
 enum endpoint { FOR_BROWSERS, FOR_TOKENS, ENDPOINTS };
 

@@ -13,8 +13,8 @@
 
 #include "broker/core/access/oauth/token_source.h"
 
-#define PROVIDER_TICKET_S    600 /* the time for logging in there */
-#define PROVIDER_TICKET_SIZE 48
+constexpr int PROVIDER_TICKET_S = 600; /* the time for logging in there */
+constexpr int PROVIDER_TICKET_SIZE = 48;
 
 struct provider;
 

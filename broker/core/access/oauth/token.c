@@ -9,7 +9,7 @@
 #include "proto/base/vec.h"
 #include "proto/text/names.h"
 
-#define TIME_MAX_S 1e12
+constexpr double TIME_MAX_S = 1e12;
 
 struct parts {
     struct slice header, body, signature;

@@ -14,8 +14,8 @@
 #include "proto/base/json.h"
 #include "proto/base/vec.h"
 
-#define RSA_BITS_MIN 2048
-#define KEYS_MAX     100
+constexpr int RSA_BITS_MIN = 2048;
+constexpr int KEYS_MAX = 100;
 
 enum kind { KIND_RSA, KIND_P256, KIND_P384 };
 

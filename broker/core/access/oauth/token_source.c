@@ -10,9 +10,10 @@
 #include "proto/base/thread.h"
 #include "proto/text/text_file.h"
 
-#define FETCH_EVERY_MS 10000 /* tokens with unknown keys cause at most one fetch in this time */
-#define RETRY_MS_MIN   100
-#define RETRY_MS_MAX   10000
+constexpr int FETCH_EVERY_MS =
+    10000; /* tokens with unknown keys cause at most one fetch in this time */
+constexpr int RETRY_MS_MIN = 100;
+constexpr int RETRY_MS_MAX = 10000;
 
 struct token_source {
     char *url;        /* owned */

@@ -11,8 +11,8 @@
 
 #include "broker/core/net/library.h"
 
-#define LIBRARY  "libgssapi_krb5.so.2"
-#define NO_LAYER 1 /* Kafka protects connections only by TLS */
+#define LIBRARY "libgssapi_krb5.so.2"
+constexpr int NO_LAYER = 1; /* Kafka protects connections only by TLS */
 
 /* clang-format off */
 #define FUNCTIONS(F)                                                                               \

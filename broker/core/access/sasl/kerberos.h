@@ -11,7 +11,7 @@
 
 #include "proto/base/buffer.h"
 
-#define KERBEROS_REASON_MAX 320
+constexpr int KERBEROS_REASON_MAX = 320;
 
 struct kerberos;
 struct kerberos_login;

@@ -12,8 +12,8 @@
 #include "broker/core/access/users/grounds.h"
 #include "coord/image/image.h"
 
-#define SESSION_MS_MIN 1500      /* clients may log in again after a second */
-#define SESSION_MS_MAX INT32_MAX /* timers of some clients overflow above it */
+constexpr int SESSION_MS_MIN = 1500;          /* clients may log in again after a second */
+constexpr int32_t SESSION_MS_MAX = INT32_MAX; /* timers of some clients overflow above it */
 
 void sasl_random(uint8_t *out, size_t size)
 {

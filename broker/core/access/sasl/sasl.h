@@ -10,7 +10,7 @@
 #include "broker/core/config/config.h"
 #include "proto/base/buffer.h"
 
-#define SASL_WAIT_MS 100
+constexpr int SASL_WAIT_MS = 100;
 
 struct grounds;
 struct image;

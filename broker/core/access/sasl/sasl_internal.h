@@ -10,9 +10,9 @@
 
 #define SASL_WRONG "the password is wrong, or there is no such user" /* for the log */
 
-#define SASL_MECHANISMS_MAX 5
-#define SASL_KEY_SIZE       32
-#define SASL_REMEMBERED_MAX 10000 /* successful PLAIN logins; a full cache is emptied */
+constexpr int SASL_MECHANISMS_MAX = 5;
+constexpr int SASL_KEY_SIZE = 32;
+constexpr int SASL_REMEMBERED_MAX = 10000; /* successful PLAIN logins; a full cache is emptied */
 
 struct mechanism {
     const char *name;

@@ -4,7 +4,7 @@
 #include "proto/base/base64.h"
 #include "proto/base/clock.h"
 
-#define NONCE_BYTES 24
+constexpr int NONCE_BYTES = 24;
 
 static struct buffer nonce_new(void)
 {

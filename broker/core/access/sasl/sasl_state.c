@@ -4,7 +4,7 @@
 #include "proto/api.h"
 #include "proto/messages.h"
 
-#define AGAIN_AFTER_MS 1000 /* a client may not log in again earlier, as in Kafka */
+constexpr int AGAIN_AFTER_MS = 1000; /* a client may not log in again earlier, as in Kafka */
 
 static enum sasl_verdict admit_when_ready(const struct sasl_session *s,
                                           const struct sasl_request *r)

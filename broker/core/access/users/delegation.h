@@ -8,8 +8,8 @@
 #include "broker/core/config/config.h"
 #include "coord/image/image_access.h"
 
-#define DELEGATION_HMAC_SIZE        64
-#define DELEGATION_FINGERPRINT_SIZE 32
+constexpr int DELEGATION_HMAC_SIZE = 64;
+constexpr int DELEGATION_FINGERPRINT_SIZE = 32;
 
 struct delegation_rules {
     struct slice secret; /* empty: tokens are off */

@@ -7,11 +7,11 @@
 
 #include "proto/base/slice.h"
 
-#define SCRAM_HASH_MAX       64
-#define SCRAM_SALT_MAX       26
-#define SCRAM_SALT_RANDOM    17    /* bytes that a salt is made of */
-#define SCRAM_ITERATIONS     4096  /* Kafka's default, and the fewest that it accepts */
-#define SCRAM_ITERATIONS_MAX 16384 /* the most that it accepts */
+constexpr int SCRAM_HASH_MAX = 64;
+constexpr int SCRAM_SALT_MAX = 26;
+constexpr int SCRAM_SALT_RANDOM = 17;       /* bytes that a salt is made of */
+constexpr int SCRAM_ITERATIONS = 4096;      /* Kafka's default, and the fewest that it accepts */
+constexpr int SCRAM_ITERATIONS_MAX = 16384; /* the most that it accepts */
 
 struct scram_keys {
     uint8_t stored_key[SCRAM_HASH_MAX];

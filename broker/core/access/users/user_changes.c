@@ -4,9 +4,9 @@
 #include "broker/core/access/users/scram_keys.h"
 #include "proto/base/map.h"
 
-#define SALT_BYTES_MAX 1024 /* anybody who names the user is sent the salt */
+constexpr int SALT_BYTES_MAX = 1024; /* anybody who names the user is sent the salt */
 
-#define MECHANISMS 2 /* SCRAM_SHA_256 and SCRAM_SHA_512 */
+constexpr int MECHANISMS = 2; /* SCRAM_SHA_256 and SCRAM_SHA_512 */
 
 struct reader {
     struct arena *arena;

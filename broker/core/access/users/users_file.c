@@ -10,7 +10,7 @@
 #include "proto/base/vec.h"
 #include "replication/log/files/fs.h"
 
-#define FILE_BYTES_MAX (1 << 20)
+constexpr int FILE_BYTES_MAX = 1 << 20;
 
 static void path_of(const char *quorum_dir, char path[FS_PATH_MAX])
 {

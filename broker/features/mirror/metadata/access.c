@@ -7,7 +7,7 @@
 #include "broker/features/mirror/metadata/copy.h"
 #include "broker/features/mirror/metadata/ledger.h"
 
-#define ACLS_AT_ONCE 1000
+constexpr int ACLS_AT_ONCE = 1000;
 
 /* --- ACLs --- */
 

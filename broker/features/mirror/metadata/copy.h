@@ -49,7 +49,7 @@ void access_hand_over(struct mirror_task *task, bool with_acls, bool with_quotas
 
 /* --- tier_settings.c --- */
 
-#define TIER_SETTINGS 6
+constexpr int TIER_SETTINGS = 6;
 /* Appends those of a new topic to its others, which have room for TIER_SETTINGS more. */
 void tier_settings_add(struct mirror_task *task, const struct describe_configs_result *source,
                        struct image_config *configs, int32_t *count);

@@ -3,9 +3,9 @@
 
 #include "proto/base/vec.h"
 
-#define KEPT_MS        30000
-#define ID_BYTES_MAX   (4 << 20) /* of all entries; further groups ask again */
-#define ENTRY_OVERHEAD 100
+constexpr int KEPT_MS = 30000;
+constexpr int ID_BYTES_MAX = 4 << 20; /* of all entries; further groups ask again */
+constexpr int ENTRY_OVERHEAD = 100;
 
 struct entry {
     bool open;

@@ -5,7 +5,7 @@
 #include "coord/image/image_shares.h"
 #include "coord/image/resource_config.h"
 
-#define GROUPS_AT_ONCE 200
+constexpr int GROUPS_AT_ONCE = 200;
 
 static bool is_chosen(const struct mirror_task *task, struct slice group)
 {

@@ -4,7 +4,7 @@
 #include <openssl/sha.h>
 #include <stdio.h>
 
-#define PAGES 256
+constexpr int PAGES = 256;
 
 struct entry {
     char page[MIRROR_NAME_MAX + 8], key[2 + UUID_TEXT_SIZE];

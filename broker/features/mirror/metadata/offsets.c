@@ -28,9 +28,9 @@
 #include "proto/base/logging.h"
 #include "proto/base/order.h"
 
-#define COPIED         (-2) /* this expire_time_ms marks an offset that a mirror has copied */
-#define GROUPS_AT_ONCE 500
-#define PATIENCE_MS    10000 /* for a topic that is not here, or an offset beyond the end */
+constexpr int COPIED = -2; /* this expire_time_ms marks an offset that a mirror has copied */
+constexpr int GROUPS_AT_ONCE = 500;
+constexpr int PATIENCE_MS = 10000; /* for a topic that is not here, or an offset beyond the end */
 
 struct row {
     const struct image_topic *topic;

@@ -16,8 +16,8 @@
 #include "broker/features/queues/state/state_topic.h"
 #include "coord/image/image_shares.h"
 
-#define GROUP_ID_MAX 255
-#define PATIENCE_MS  10000 /* for a topic that is not here yet */
+constexpr int GROUP_ID_MAX = 255;
+constexpr int PATIENCE_MS = 10000; /* for a topic that is not here yet */
 
 static const char NOT_YET[] = "its last offsets are not here yet";
 

@@ -7,8 +7,8 @@
 #include "broker/features/mirror/metadata/copy.h"
 #include "coord/image/image_schemas.h"
 
-#define TOPICS_AT_ONCE 200
-#define RESOURCE_TOPIC 2
+constexpr int TOPICS_AT_ONCE = 200;
+constexpr int RESOURCE_TOPIC = 2;
 
 /* Beginnings of the settings that belong to a cluster, and not to a topic's records. Those of the
  * tier have rules of their own: tier_settings.c. */

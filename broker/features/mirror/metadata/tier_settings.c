@@ -8,7 +8,8 @@
 static const char *const NAMES[TIER_SETTINGS] = {
     "remote.storage.enable", "remote.log.delete.on.disable", "local.retention.ms",
     "local.retention.bytes", "remote.copy.lag.ms",           "remote.copy.lag.bytes"};
-#define WHILE_OFF 2 /* only these count then, so that a copy leaves its tier with all records */
+constexpr int WHILE_OFF =
+    2; /* only these count then, so that a copy leaves its tier with all records */
 
 struct tier_wish {
     bool on;

@@ -3,8 +3,8 @@
 #include "broker/features/mirror/metadata/copy.h"
 #include "proto/base/rng.h"
 
-#define USERS_AT_ONCE 1000
-#define SALT_MAX      1024
+constexpr int USERS_AT_ONCE = 1000;
+constexpr int SALT_MAX = 1024;
 
 static bool is_valid(const struct alter_mirror_user *u)
 {

@@ -24,7 +24,7 @@ struct cut_plan {
     int32_t uncounted;            /* partitions whose leader here does not say how many */
     const char *anew;             /* why it is set aside as a whole; NULL: it is cut */
 };
-#define ANEW_KEPT_DAYS 30
+constexpr int ANEW_KEPT_DAYS = 30;
 
 /* Whether the topic can be deleted here so that millrace topic undelete brings it back. */
 bool cuts_can_set_aside(const struct mirror_task *task, const struct image_topic *topic);

@@ -13,8 +13,8 @@
 #include "proto/base/clock.h"
 #include "proto/text/names.h"
 
-#define PATIENCE_MS 10000
-#define PAUSE_US    400000
+constexpr int PATIENCE_MS = 10000;
+constexpr int PAUSE_US = 400000;
 
 struct asker {
     struct mirror_task *task;

@@ -10,7 +10,7 @@
 #include "broker/features/mirror/task/progress.h"
 #include "proto/base/logging.h"
 
-#define POINT_AGE_MS_MAX 60000
+constexpr int POINT_AGE_MS_MAX = 60000;
 
 struct losses {
     int64_t lacking, removed; /* offsets */

@@ -9,10 +9,10 @@
 #include "proto/base/clock.h"
 #include "proto/records.h"
 
-#define ENDING_MS   3000
-#define POLL_US     10000
-#define FETCH_BYTES (8 << 20)
-#define SCANNED_MAX (256 << 20) /* bytes for one point; the task keeps them */
+constexpr int ENDING_MS = 3000;
+constexpr int POLL_US = 10000;
+constexpr int FETCH_BYTES = 8 << 20;
+constexpr int SCANNED_MAX = 256 << 20; /* bytes for one point; the task keeps them */
 
 /* The batches of one partition between the two ends. */
 struct scan {

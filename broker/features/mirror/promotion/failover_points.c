@@ -18,9 +18,10 @@
 #include "replication/replicas/mirroring.h"
 #include "replication/replicas/reads/reads.h"
 
-#define ARRIVAL_MS 500
-#define POLL_US    50000
-#define SETTLE_MS  2000 /* a broker that has copied offsets this recently may be at it again */
+constexpr int ARRIVAL_MS = 500;
+constexpr int POLL_US = 50000;
+constexpr int SETTLE_MS =
+    2000; /* a broker that has copied offsets this recently may be at it again */
 
 static const struct mirror_facts_response *point_decode(struct mirror_task *task,
                                                         struct slice bytes)

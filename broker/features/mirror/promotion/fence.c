@@ -8,8 +8,8 @@
 #include "broker/features/mirror/promotion/promote.h"
 #include "coord/image/topic_config.h"
 
-#define SETTING        SLICE("max.message.bytes")
-#define RESOURCE_TOPIC 2
+#define SETTING SLICE("max.message.bytes")
+constexpr int RESOURCE_TOPIC = 2;
 
 static struct incremental_alter_configs_resource resource_of(struct mirror_task *task,
                                                              struct slice topic, struct slice value)

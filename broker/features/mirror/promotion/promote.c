@@ -19,13 +19,13 @@
 #include "proto/base/logging.h"
 #include "proto/base/rng.h"
 
-#define QUIET_MS   500
-#define AGAIN_MS   100
-#define FRESHEN_MS 3000
-#define POLL_US    20000
+constexpr int QUIET_MS = 500;
+constexpr int AGAIN_MS = 100;
+constexpr int FRESHEN_MS = 3000;
+constexpr int POLL_US = 20000;
 /* An attempt's number has random bits, then the number of its topics, then its flags. */
-#define COUNT_SHIFT 8
-#define COUNT_MASK  0xffffff
+constexpr int COUNT_SHIFT = 8;
+constexpr int COUNT_MASK = 0xffffff;
 
 struct promotion {
     struct mirror_task *task;

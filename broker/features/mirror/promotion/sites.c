@@ -20,10 +20,10 @@
 #include "proto/base/order.h"
 #include "proto/text/names.h"
 
-#define POLL_US  20000
-#define ENDS_MS  5000  /* for leaders that have just begun to tell their ends */
-#define GRACE_MS 10000 /* after the time limit of a promotion */
-#define DAY_MS   INT64_C(86400000)
+constexpr int POLL_US = 20000;
+constexpr int ENDS_MS = 5000;   /* for leaders that have just begun to tell their ends */
+constexpr int GRACE_MS = 10000; /* after the time limit of a promotion */
+constexpr int64_t DAY_MS = INT64_C(86400000);
 
 /* A topic here, and its copy. */
 struct pair {

@@ -9,7 +9,7 @@
 #include "coord/image/image_shares.h"
 #include "proto/base/mutant_world.h"
 
-#define LIST_OFFSETS_VERSION 5
+constexpr int LIST_OFFSETS_VERSION = 5;
 
 /* What ListOffsets has to ask for to find the first record that retention keeps here. */
 static int64_t kept_from(const struct mirror_task *task, const struct image_topic *topic)

@@ -2,7 +2,7 @@
 #include "broker/features/mirror/metadata/offsets.h"
 #include "broker/features/mirror/promotion/promote.h"
 
-#define IDS_AT_ONCE 2000
+constexpr int IDS_AT_ONCE = 2000;
 
 static bool is_over(struct slice state)
 {

@@ -10,8 +10,8 @@
 #include "proto/base/logging.h"
 #include "replication/replicas/reads/reads.h"
 
-#define TICK_MS   50
-#define NOTES_MAX 10000 /* in one command */
+constexpr int TICK_MS = 50;
+constexpr int NOTES_MAX = 10000; /* in one command */
 
 static struct mirrors *owner(const struct copy *c)
 {

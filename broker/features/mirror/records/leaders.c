@@ -10,12 +10,12 @@
 #include "proto/base/logging.h"
 #include "proto/messages.h"
 
-#define ASK_EVERY_MS     30000 /* when nothing is wrong */
-#define ASK_PAUSE_MIN_MS 50
-#define ASK_PAUSE_MAX_MS 2000
-#define ANSWER_MS        10000
-#define GONE_MS          3000 /* one broker of the source may be behind the others */
-#define EARLIEST         (-2)
+constexpr int ASK_EVERY_MS = 30000; /* when nothing is wrong */
+constexpr int ASK_PAUSE_MIN_MS = 50;
+constexpr int ASK_PAUSE_MAX_MS = 2000;
+constexpr int ANSWER_MS = 10000;
+constexpr int GONE_MS = 3000; /* one broker of the source may be behind the others */
+constexpr int EARLIEST = -2;
 
 static void ask_in(struct mirror *m, int64_t delay_ms)
 {

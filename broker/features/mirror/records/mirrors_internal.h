@@ -13,13 +13,13 @@
 
 /* Kafka serves one request of a connection at a time. With two connections to each broker, it reads
  * for one while the other's records are written here. */
-#define SESSIONS 2
+constexpr int SESSIONS = 2;
 
-#define RETRY_MS   1000 /* after an error that will not pass at once */
-#define REQUEST_MS 30000
-#define SILENT_MS  2000 /* a source that has no news answers more often than this */
-#define NOT_HEARD  (-1)
-#define LEFT_OUT   INT64_MAX
+constexpr int RETRY_MS = 1000; /* after an error that will not pass at once */
+constexpr int REQUEST_MS = 30000;
+constexpr int SILENT_MS = 2000; /* a source that has no news answers more often than this */
+constexpr int NOT_HEARD = -1;
+constexpr int64_t LEFT_OUT = INT64_MAX;
 
 /* A partition that this node leads and copies. */
 struct copy {

@@ -10,14 +10,16 @@
 #include "proto/messages.h"
 #include "proto/records_old.h"
 
-#define FETCH_BY_NAME   12 /* the first version in which the source finds where logs differ */
-#define FETCH_BY_ID     13
-#define BACKOFF_MS      10 /* for a partition that waits for the disks */
-#define WAIT_MS         500
-#define ANSWER_BYTES    (8 << 20)
-#define PARTITION_BYTES (4 << 20)
-#define THROTTLE_MS_MAX 60000
-#define RATE_SHARES     8 /* under a rate limit, an answer has this share of a second's bytes */
+constexpr int FETCH_BY_NAME =
+    12; /* the first version in which the source finds where logs differ */
+constexpr int FETCH_BY_ID = 13;
+constexpr int BACKOFF_MS = 10; /* for a partition that waits for the disks */
+constexpr int WAIT_MS = 500;
+constexpr int ANSWER_BYTES = 8 << 20;
+constexpr int PARTITION_BYTES = 4 << 20;
+constexpr int THROTTLE_MS_MAX = 60000;
+constexpr int RATE_SHARES =
+    8; /* under a rate limit, an answer has this share of a second's bytes */
 
 struct taking {
     struct mirror_position at;

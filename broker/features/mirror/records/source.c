@@ -22,9 +22,9 @@
 #include "proto/client/versions.h"
 #include "proto/text/address.h"
 
-#define GREETING_MS      5000 /* for each request before a connection is up */
-#define METADATA_VERSION 12
-#define BROKERS_MAX      10000
+constexpr int GREETING_MS = 5000; /* for each request before a connection is up */
+constexpr int METADATA_VERSION = 12;
+constexpr int BROKERS_MAX = 10000;
 
 struct place {
     int32_t broker; /* SOURCE_ANY: it is one of the given addresses */

@@ -12,8 +12,8 @@
 #include "broker/core/config/config.h"
 #include "broker/core/net/net.h"
 
-#define SOURCE_ANY     (-1) /* a broker that answers; the others are tried in turn */
-#define SOURCE_WHY_MAX 300
+constexpr int SOURCE_ANY = -1; /* a broker that answers; the others are tried in turn */
+constexpr int SOURCE_WHY_MAX = 300;
 
 struct source;
 

@@ -11,7 +11,7 @@
 #include "proto/text/address.h"
 #include "proto/text/text_file.h"
 
-#define TOKEN_MS_MIN 500 /* for one whose life is not known */
+constexpr int TOKEN_MS_MIN = 500; /* for one whose life is not known */
 
 static const char *credential(const struct source_login *l, const char *key)
 {

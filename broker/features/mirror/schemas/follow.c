@@ -7,12 +7,12 @@
 #include "proto/base/clock.h"
 #include "proto/text/names.h"
 
-#define STAMP_MS     200   /* between two questions whether the source has changed */
-#define STAMP_MS_MAX 30000 /* then it is read anyway */
-#define IDLE_MS      2000
+constexpr int STAMP_MS = 200;       /* between two questions whether the source has changed */
+constexpr int STAMP_MS_MAX = 30000; /* then it is read anyway */
+constexpr int IDLE_MS = 2000;
 #define HTTP_PAUSES                                                                                \
     4 /* another vendor's registry is left alone so many times as long as it is read */
-#define HTTP_MS_MAX 60000
+constexpr int HTTP_MS_MAX = 60000;
 
 static bool has_url(const struct image_resource *mirror)
 {

@@ -2,7 +2,7 @@
  * another cluster, and one that was restored. */
 #include "broker/features/mirror/schemas/listing.h"
 
-#define PATHS_AT_ONCE 1000
+constexpr int PATHS_AT_ONCE = 1000;
 
 static const struct mirror_facts_response *ask(struct mirror_task *task,
                                                struct mirror_facts_request in)

@@ -8,10 +8,10 @@
 #include "broker/features/schema_client/subjects.h"
 #include "proto/text/names.h"
 
-#define TIMEOUT_MS    10000
-#define RETRIES       2
-#define PATHS_AT_ONCE ((size_t)256)
-#define BYTES_MAX     ((size_t)2 << 30)
+constexpr int TIMEOUT_MS = 10000;
+constexpr int RETRIES = 2;
+constexpr size_t PATHS_AT_ONCE = 256;
+constexpr size_t BYTES_MAX = (size_t)2 << 30;
 
 /* In the order of their enums. */
 #define LEVELS   "NONE,BACKWARD,FORWARD,FULL,BACKWARD_TRANSITIVE,FORWARD_TRANSITIVE,FULL_TRANSITIVE"

@@ -9,9 +9,9 @@
 #include "coord/quorum/pending.h"
 #include "proto/base/logging.h"
 
-#define COMMAND_MS 8000
-#define TRIES      5
-#define LEAVE_IT   "To leave this registry alone, give the mirror --without schemas."
+constexpr int COMMAND_MS = 8000;
+constexpr int TRIES = 5;
+#define LEAVE_IT "To leave this registry alone, give the mirror --without schemas."
 
 struct round {
     struct mirror_task *task;

@@ -6,7 +6,7 @@
 #include "proto/base/vec.h"
 #include "proto/text/names.h"
 
-#define RESTORE_EPOCHS 10000 /* what a restore adds to each leader epoch (tables.def) */
+constexpr int RESTORE_EPOCHS = 10000; /* what a restore adds to each leader epoch (tables.def) */
 
 struct pair_side pair_side_of(const struct image_topic *topic)
 {

@@ -18,8 +18,8 @@ void progress_deinit(struct progress *p);
 const struct mirror_progress_partition *progress_find(const struct progress *p,
                                                       struct uuid topic_id, int32_t index);
 
-#define ENDS_LATEST   (-1) /* timestamps of ListOffsets */
-#define ENDS_EARLIEST (-2)
+constexpr int ENDS_LATEST = -1; /* timestamps of ListOffsets */
+constexpr int ENDS_EARLIEST = -2;
 
 /* A topic at the source. */
 struct source_ends {

@@ -11,12 +11,12 @@
 #include "proto/client/singly.h"
 #include "proto/text/names.h"
 
-#define SOURCE_MS      8000
-#define SLOW_MS        60000
-#define PEER_MS        3000
-#define COMMAND_MS     8000
-#define COMMANDS_AHEAD 500
-#define KIND_SHOWN     5
+constexpr int SOURCE_MS = 8000;
+constexpr int SLOW_MS = 60000;
+constexpr int PEER_MS = 3000;
+constexpr int COMMAND_MS = 8000;
+constexpr int COMMANDS_AHEAD = 500;
+constexpr int KIND_SHOWN = 5;
 
 void task_init(struct mirror_task *task, const struct services *parts,
                task_own_progress *own_progress)

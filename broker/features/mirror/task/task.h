@@ -84,8 +84,8 @@ bool task_is_paused(const struct mirror_task *task);
 bool task_owns(const struct mirror_task *task, const struct image_topic *topic); /* NULL: false */
 /* The mirror's topics in these states (MIRROR_BIT), by name. */
 const struct image_topic **task_topics(struct mirror_task *task, int states, int32_t *count);
-#define MIRROR_ALL_STATES (-1)
-#define MIRROR_COPYING    (MIRROR_BIT(MIRROR_FOLLOWING) | MIRROR_BIT(MIRROR_CLOSING))
+constexpr int MIRROR_ALL_STATES = -1;
+#define MIRROR_COPYING (MIRROR_BIT(MIRROR_FOLLOWING) | MIRROR_BIT(MIRROR_CLOSING))
 /* Whether the move is over: topics were promoted, and none is copied any more. */
 bool mirror_is_over(const struct image *img, struct slice name);
 bool task_is_over(struct mirror_task *task);

@@ -11,14 +11,14 @@
 #include "proto/base/logging.h"
 #include "proto/base/rng.h"
 
-#define BATCH_RANGES 1000
-#define BUILDS       2  /* at a time; each may have a decompressed batch in memory */
-#define BATCHES      64 /* that are built or sent at a time */
-#define TICK_MS      100
-#define RETRY_MS_MAX 2000
-#define PATIENCE_MS  3000 /* letters that wait for longer are logged */
-#define COMMAND_MS   5000
-#define SEQUENCE_MAX (1 << 30) /* then the next producer id is taken */
+constexpr int BATCH_RANGES = 1000;
+constexpr int BUILDS = 2;   /* at a time; each may have a decompressed batch in memory */
+constexpr int BATCHES = 64; /* that are built or sent at a time */
+constexpr int TICK_MS = 100;
+constexpr int RETRY_MS_MAX = 2000;
+constexpr int PATIENCE_MS = 3000; /* letters that wait for longer are logged */
+constexpr int COMMAND_MS = 5000;
+constexpr int SEQUENCE_MAX = 1 << 30; /* then the next producer id is taken */
 
 struct letters_office {
     struct state_routes routes;

@@ -5,7 +5,7 @@
 
 #include "replication/replicas/reads/whole_reads.h"
 
-#define BATCH_BYTES (1 << 20) /* no further letter is added after this size */
+constexpr int BATCH_BYTES = 1 << 20; /* no further letter is added after this size */
 
 /* Finds records at growing offsets. It keeps one batch in memory. */
 struct reader {

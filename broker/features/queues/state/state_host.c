@@ -11,10 +11,10 @@
 #include "replication/queues/state_partition.h"
 #include "replication/replicas/reads/whole_reads.h"
 
-#define TAIL_BYTES    (2 << 20)
-#define PIECE_BYTES   (1 << 20) /* of one read */
-#define STATES_BYTES  (8 << 20) /* in one answer; further claims have to come again */
-#define LOAD_AGAIN_MS 1000
+constexpr int TAIL_BYTES = 2 << 20;
+constexpr int PIECE_BYTES = 1 << 20;  /* of one read */
+constexpr int STATES_BYTES = 8 << 20; /* in one answer; further claims have to come again */
+constexpr int LOAD_AGAIN_MS = 1000;
 
 /* A state partition that this node leads, in one leader epoch. */
 struct hosted {

@@ -1,7 +1,7 @@
 /* Updates and dead letters say in a sentence what they wait for. */
 #pragma once
 
-#define CLAIM_REASON_SIZE 400
+constexpr int CLAIM_REASON_SIZE = 400;
 
 struct claim_figures {
     /* What updates or dead letters wait for, as a sentence; "": nothing has failed. */

@@ -3,7 +3,7 @@
 
 #include "broker/core/cluster/peers.h"
 
-#define ANSWER_MS 15000
+constexpr int ANSWER_MS = 15000;
 
 struct sent {
     struct list link;

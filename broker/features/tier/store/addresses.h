@@ -3,8 +3,8 @@
 
 #include "proto/base/check.h"
 
-#define ADDRESS_SIZE       1024
-#define ADDRESS_REGION_MAX 64
+constexpr int ADDRESS_SIZE = 1024;
+constexpr int ADDRESS_REGION_MAX = 64;
 
 struct bucket {
     char name[256];

@@ -16,10 +16,10 @@
 #include "proto/base/thread.h"
 #include "proto/text/text_file.h"
 
-#define EARLY_MS   (15 * 60000) /* keys are renewed this long before they expire */
-#define REREAD_MS  (5 * 60000)  /* keys that name no end */
-#define AGAIN_MS   1000         /* at least, between two questions to a source */
-#define TIMEOUT_MS 5000
+constexpr int EARLY_MS = 15 * 60000; /* keys are renewed this long before they expire */
+constexpr int REREAD_MS = 5 * 60000; /* keys that name no end */
+constexpr int AGAIN_MS = 1000;       /* at least, between two questions to a source */
+constexpr int TIMEOUT_MS = 5000;
 
 #define COPY(to, text) snprintf(to, sizeof(to), SLICE_FMT, SLICE_ARG(text))
 

@@ -21,11 +21,11 @@
 #include "replication/log/files/fs.h"
 #include "replication/log/files/modes.h"
 
-#define INCOMING      "incoming"
-#define LEFTOVER_S    86400 /* a file in INCOMING that is this old was left by a crash */
-#define PIECE_BYTES   (8 << 20)
-#define RENAMES_MAX   8
-#define COLLECTED_MAX (4 * STORE_LIST_MAX)
+#define INCOMING "incoming"
+constexpr int LEFTOVER_S = 86400; /* a file in INCOMING that is this old was left by a crash */
+constexpr int PIECE_BYTES = 8 << 20;
+constexpr int RENAMES_MAX = 8;
+constexpr int COLLECTED_MAX = 4 * STORE_LIST_MAX;
 
 struct folder {
     char *root;

@@ -3,7 +3,7 @@
 
 #include "broker/features/tier/store/store_open.h"
 
-#define FOLDER_ROOT_MAX 2048
+constexpr int FOLDER_ROOT_MAX = 2048;
 
 /* Whether a cluster has made a store of this folder, or of the one that it was copied from. */
 bool folder_store_exists(const char *root);

@@ -9,8 +9,8 @@
 #include "broker/features/tier/store/store_open.h"
 #include "proto/base/work_queue.h"
 
-#define POOL_CALLS       8 /* at a time */
-#define POOL_AHEAD_CALLS 24
+constexpr int POOL_CALLS = 8; /* at a time */
+constexpr int POOL_AHEAD_CALLS = 24;
 
 enum pools_call { POOLS_PUT, POOLS_GET, POOLS_LIST, POOLS_DELETE };
 enum pool { POOL_READ, POOL_AHEAD, POOL_REST, POOLS };

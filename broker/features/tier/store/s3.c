@@ -14,11 +14,11 @@
 #include "proto/base/logging.h"
 #include "replication/log/files/fs.h"
 
-#define KEY_LETTERS     "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_./"
-#define WRITE_BYTES     (256 << 10) /* libcurl gives 16 KiB at most; larger writes cost less */
-#define ENDPOINT_FORM   "https://HOST or http://HOST:PORT, without a path"
-#define TOKEN_SIZE      4096
-#define WHOLE_BYTES_MAX (4LL << 30) /* of an object whose size is not known, in a file */
+#define KEY_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_./"
+constexpr int WRITE_BYTES = 256 << 10; /* libcurl gives 16 KiB at most; larger writes cost less */
+#define ENDPOINT_FORM "https://HOST or http://HOST:PORT, without a path"
+constexpr int TOKEN_SIZE = 4096;
+constexpr int64_t WHOLE_BYTES_MAX = 4LL << 30; /* of an object whose size is not known, in a file */
 
 static int wrong(struct web_answer *a, const char *what)
 {

@@ -6,7 +6,7 @@
 #include "broker/features/tier/store/pools.h"
 #include "proto/base/thread.h"
 
-#define S3_TRANSFERS_MAX (2 * POOL_CALLS + POOL_AHEAD_CALLS)
+constexpr int S3_TRANSFERS_MAX = 2 * POOL_CALLS + POOL_AHEAD_CALLS;
 
 struct s3 {
     /* constant */
@@ -46,7 +46,7 @@ struct s3_request {
 };
 
 /* Makes the header with the MD5 of the request's parts, and counts their bytes. */
-#define S3_MD5_SIZE 64
+constexpr int S3_MD5_SIZE = 64;
 [[nodiscard]] int s3_body_digest(const struct s3_request *r, char header[S3_MD5_SIZE],
                                  int64_t *bytes);
 

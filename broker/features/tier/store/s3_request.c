@@ -15,13 +15,13 @@
 #include "proto/base/rng.h"
 #include "replication/log/files/fs.h"
 
-#define ATTEMPTS_MAX 5
-#define PAUSE_MS     100 /* at most, after the first attempt; then twice as long */
-#define PAUSE_MAX_MS 5000
-#define PATIENCE     10 /* times the timeout */
-#define TELL_MS      10000
-#define SKEW_MS      (4 * 60000) /* some stores allow only five minutes */
-#define PIECE_BYTES  (128 << 10)
+constexpr int ATTEMPTS_MAX = 5;
+constexpr int PAUSE_MS = 100; /* at most, after the first attempt; then twice as long */
+constexpr int PAUSE_MAX_MS = 5000;
+constexpr int PATIENCE = 10; /* times the timeout */
+constexpr int TELL_MS = 10000;
+constexpr int SKEW_MS = 4 * 60000; /* some stores allow only five minutes */
+constexpr int PIECE_BYTES = 128 << 10;
 
 struct sending {
     struct s3 *s;

@@ -10,13 +10,13 @@
 
 #include "proto/base/rng.h"
 
-#define FORMAT      1
-#define HEAD_SIZE   17
-#define TAG_SIZE    16
-#define KEY_SIZE    32
-#define NONCE_SIZE  12
-#define ITERATIONS  100000
-#define BLOCK_BYTES (256 << 10)
+constexpr int FORMAT = 1;
+constexpr int HEAD_SIZE = 17;
+constexpr int TAG_SIZE = 16;
+constexpr int KEY_SIZE = 32;
+constexpr int NONCE_SIZE = 12;
+constexpr int ITERATIONS = 100000;
+constexpr int BLOCK_BYTES = 256 << 10;
 
 struct span {
     struct fs_file file;

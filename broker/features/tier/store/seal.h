@@ -9,7 +9,7 @@
 
 #include "replication/log/files/fs.h"
 
-#define SEAL_SECRET_MIN 16 /* characters */
+constexpr int SEAL_SECRET_MIN = 16; /* characters */
 
 /* Both return the size that they wrote, or -errno. `to` is empty. -EKEYREJECTED: OpenSSL
  * refuses the secret, as in FIPS mode an empty one. */

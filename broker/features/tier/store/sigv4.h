@@ -3,8 +3,8 @@
 
 #include "proto/base/buffer.h"
 
-#define SIGV4_TIME_SIZE 17
-#define SIGV4_HEX_SIZE  65
+constexpr int SIGV4_TIME_SIZE = 17;
+constexpr int SIGV4_HEX_SIZE = 65;
 
 struct aws_keys {
     char id[256], secret[256];

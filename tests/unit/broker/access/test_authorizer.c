@@ -28,7 +28,7 @@ static const char *const PRINCIPALS[] = {ALICE, "User:bob", "User:*", "user:alic
 /* The hosts that cover 10.1.2.3 come first. */
 static const char *const HOSTS[] = {"*",        "10.1.2.3",   "10.0.0.0/8", "0.0.0.0/0",
                                     "10.1.2.4", "11.0.0.0/8", "::/0",       "localhost"};
-#define COVERING 4
+constexpr int COVERING = 4;
 
 static struct acl random_acl(struct rng *rng)
 {

@@ -11,7 +11,7 @@
 #include "tests/unit/broker/access/tokens.h"
 #include "tests/unit/unit.h"
 
-#define SEEDS 2000
+constexpr int SEEDS = 2000;
 
 /* The random values of one seed. */
 struct drawn {

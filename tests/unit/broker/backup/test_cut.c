@@ -2,8 +2,8 @@
 #include "broker/features/backup/cut.h"
 #include "tests/unit/unit.h"
 
-#define TAKEN_MS 1000
-#define REFUSED  (-1)
+constexpr int TAKEN_MS = 1000;
+constexpr int REFUSED = -1;
 
 /* What else tells the age of a marker. */
 static struct witness {

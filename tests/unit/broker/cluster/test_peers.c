@@ -11,7 +11,7 @@
 #include "proto/messages.h"
 #include "tests/unit/unit.h"
 
-#define TIMEOUT_MS 60000 /* only a failing test waits this long */
+constexpr int TIMEOUT_MS = 60000; /* only a failing test waits this long */
 
 /* A broker that answers the AwaitImage requests of one connection with `number`. If `number` is 0,
  * it closes the connection instead, like a listener that is not meant for brokers. */
@@ -94,7 +94,7 @@ static void broker_stop(struct broker *b)
 
 /* --- Asking --- */
 
-#define BROKERS 5
+constexpr int BROKERS = 5;
 
 struct asked {
     struct net net;

@@ -3,8 +3,8 @@
 
 #include "broker/core/cluster/replica_throttle.h"
 
-#define SELF 1
-#define MUCH ((size_t)1 << 40) /* lasts for hours at every rate here */
+constexpr int SELF = 1;
+constexpr size_t MUCH = (size_t)1 << 40; /* lasts for hours at every rate here */
 
 struct world {
     struct kit k;

@@ -8,7 +8,7 @@
 #include "broker/core/config/node_settings.h"
 #include "tests/unit/unit.h"
 
-#define MIB    (INT64_C(1) << 20)
+constexpr int64_t MIB = INT64_C(1) << 20;
 #define GROUPS "proc/self/cgroup"
 #define MOUNTS "proc/self/mountinfo"
 #define V2     "25 1 8:1 / / rw - ext4 /dev/a rw\n30 25 0:26 / /cg rw shared:4 - cgroup2 none rw\n"

@@ -5,7 +5,7 @@
 #include "replication/log/log_txn.h"
 #include "replication/partition/partition.h"
 
-#define PRODUCER_ID 7
+constexpr int PRODUCER_ID = 7;
 
 static struct partition *leader_open(void)
 {

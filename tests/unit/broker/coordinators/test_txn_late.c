@@ -2,7 +2,7 @@
 #include "broker/core/coordinators/txn_late.h"
 #include "tests/unit/unit.h"
 
-#define HOUR_US (3600 * INT64_C(1000000))
+constexpr int64_t HOUR_US = 3600 * INT64_C(1000000);
 
 static bool is_late(struct txn_late *late, int64_t producer_id, int32_t slot_epoch,
                     int64_t connected_us, int64_t now_us)

@@ -15,8 +15,8 @@
 #include "coord/image/image_mirrors.h"
 #include "proto/base/logging.h"
 
-#define ROWS_MAX  1000
-#define BYTES_MAX (1 << 20)
+constexpr int ROWS_MAX = 1000;
+constexpr int BYTES_MAX = 1 << 20;
 
 static struct kit k;
 static struct arena arena;

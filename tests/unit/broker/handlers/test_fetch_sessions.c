@@ -2,10 +2,10 @@
 #include "broker/handlers/records/fetch_sessions.h"
 #include "tests/unit/unit.h"
 
-#define EVICTION_MS 120000
-#define PARTITIONS  10 /* in all sessions, with names of one letter */
-#define BY_NAME     7
-#define BY_ID       13
+constexpr int EVICTION_MS = 120000;
+constexpr int PARTITIONS = 10; /* in all sessions, with names of one letter */
+constexpr int BY_NAME = 7;
+constexpr int BY_ID = 13;
 
 /* A session cache and one client's request, which is rebuilt for each call. */
 struct client {

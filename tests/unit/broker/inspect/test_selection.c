@@ -3,8 +3,8 @@
 #include "proto/base/rng.h"
 #include "tests/unit/unit.h"
 
-#define PARTS   4
-#define RECORDS 30
+constexpr int PARTS = 4;
+constexpr int RECORDS = 30;
 
 struct topic {
     struct rng rng;

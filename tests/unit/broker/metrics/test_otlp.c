@@ -6,8 +6,8 @@
 #include "tests/unit/unit.h"
 
 #define LABELS SLICE("a=\"b\"")
-#define LIMIT  1000
-#define ROUNDS 200000
+constexpr int LIMIT = 1000;
+constexpr int ROUNDS = 200000;
 
 /* org.apache.kafka.x.y: a gauge with two points, the first with node_id=7. z: a sum of 0.5. */
 static const uint8_t MESSAGE[] = {

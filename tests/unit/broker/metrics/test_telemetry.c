@@ -6,7 +6,7 @@
 #include "proto/base/logging.h"
 #include "tests/unit/unit.h"
 
-#define INSTANCES_MAX 16384
+constexpr int INSTANCES_MAX = 16384;
 
 static struct telemetry *telemetry;
 static struct image *img;

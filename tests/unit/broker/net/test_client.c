@@ -12,10 +12,10 @@
 #include "tests/unit/unit.h"
 
 /* A transfer takes longer than the timeout, and its pauses are far shorter. */
-#define TIMEOUT_MS 1500
-#define PIECES     40
-#define PAUSE_MS   50
-#define PIECE      8192
+constexpr int TIMEOUT_MS = 1500;
+constexpr int PIECES = 40;
+constexpr int PAUSE_MS = 50;
+constexpr int PIECE = 8192;
 
 struct line {
     struct net net;

@@ -12,9 +12,9 @@
 #include "broker/core/net/output.h"
 #include "tests/unit/unit.h"
 
-#define SEGMENT_BYTES (1 << 30)
-#define PIECES_MAX    2000
-#define MIB           ((size_t)1 << 20)
+constexpr int SEGMENT_BYTES = 1 << 30;
+constexpr int PIECES_MAX = 2000;
+constexpr size_t MIB = (size_t)1 << 20;
 
 /* --- Memory that libevent allocates --- */
 

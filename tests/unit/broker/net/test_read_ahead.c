@@ -7,7 +7,7 @@
 #include "broker/core/net/read_ahead.h"
 #include "tests/unit/unit.h"
 
-#define LARGE 4096
+constexpr int LARGE = 4096;
 
 struct pair {
     int here, there;

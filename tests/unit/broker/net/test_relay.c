@@ -17,8 +17,8 @@
 #include "coord/image/image.h"
 #include "tests/unit/unit.h"
 
-#define LARGE   (3 << 20)
-#define WAIT_MS 20000
+constexpr int LARGE = 3 << 20;
+constexpr int WAIT_MS = 20000;
 
 static char folder[] = "/tmp/relay-XXXXXX";
 static X509 *authority;

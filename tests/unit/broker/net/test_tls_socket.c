@@ -11,7 +11,7 @@
 #include "proto/base/rng.h"
 #include "tests/unit/unit.h"
 
-#define LARGE (2 << 20)
+constexpr int LARGE = 2 << 20;
 
 struct pair {
     int fds[2];

@@ -3,7 +3,7 @@
 #include "proto/base/check.h"
 #include "tests/unit/unit.h"
 
-#define LIMIT 1000.0
+constexpr double LIMIT = 1000.0;
 
 TEST(ten_seconds_worth_may_come_at_once)
 {

@@ -6,7 +6,7 @@
 
 #define HOST  SLICE("10.0.0.1")
 #define ALICE SLICE("alice")
-#define EVERY LOGIN_FAILURE_EVERY_MS
+constexpr int EVERY = LOGIN_FAILURE_EVERY_MS;
 
 static int64_t note(struct login_failures *f, struct slice address, int i, int64_t now_ms)
 {

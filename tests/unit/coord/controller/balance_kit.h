@@ -8,10 +8,10 @@
 #include "coord/image/image_resources.h"
 #include "proto/handover.h"
 
-#define MOVES_MAX 4
-#define GB        (INT64_C(1) << 30)
+constexpr int MOVES_MAX = 4;
+constexpr int64_t GB = INT64_C(1) << 30;
 /* Long enough that tests of other subjects end before the first check of the disks. */
-#define DISKS_CHECK_MS 300000
+constexpr int DISKS_CHECK_MS = 300000;
 
 static const struct balance_sizes NO_SIZES;
 

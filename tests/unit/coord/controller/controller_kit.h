@@ -5,8 +5,8 @@
 
 #include "coord/controller/controller.h"
 
-#define TIMEOUT  3000
-#define ELECTION 200
+constexpr int TIMEOUT = 3000;
+constexpr int ELECTION = 200;
 
 struct bench {
     struct kit k;

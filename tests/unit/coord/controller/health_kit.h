@@ -4,8 +4,8 @@
 #include "coord/controller/controller.h"
 #include "tests/unit/coord/metadata/metadata_kit.h"
 
-#define BROKERS 3
-#define STEP_MS 250
+constexpr int BROKERS = 3;
+constexpr int STEP_MS = 250;
 
 /* What is wrong with a broker. Its second folder can only be full or slow, and its third is
  * well. */

@@ -3,9 +3,9 @@
 
 #include "coord/controller/clocks.h"
 
-#define WALL_MS  INT64_C(1700000000000)
-#define MONTH_MS (INT64_C(30) * 24 * 3600 * 1000)
-#define SILENT   (-2)
+constexpr int64_t WALL_MS = INT64_C(1700000000000);
+constexpr int64_t MONTH_MS = INT64_C(30) * 24 * 3600 * 1000;
+constexpr int SILENT = -2;
 
 /* The vote at now_ms, after broker i + 1 told walls_ms[i]. */
 static struct clock_vote vote_of(int brokers, const int64_t *walls_ms, int64_t now_ms)

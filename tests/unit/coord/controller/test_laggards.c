@@ -5,7 +5,7 @@
 #include "coord/controller/report.h"
 #include "coord/image/demotion.h"
 
-#define PATIENCE_MS 1000
+constexpr int PATIENCE_MS = 1000;
 
 /* Runs `count` ticks, one second apart. All brokers except but_node_id catch up at once. */
 static int64_t looks(struct kit *k, struct controller *c, int64_t now_ms, int count,

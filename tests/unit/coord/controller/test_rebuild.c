@@ -4,7 +4,7 @@
 #include "coord/image/demotion.h"
 #include "coord/image/level.h"
 
-#define LOST_MS 1800000
+constexpr int LOST_MS = 1800000;
 
 struct world {
     struct kit k;

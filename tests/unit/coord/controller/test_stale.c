@@ -1,8 +1,8 @@
 /* The fence of a broker that sends heartbeats, but applies no metadata. */
 #include "tests/unit/coord/controller/controller_kit.h"
 
-#define STALE   3
-#define STEP_MS 100
+constexpr int STALE = 3;
+constexpr int STEP_MS = 100;
 
 struct cluster {
     struct bench b;

@@ -3,8 +3,8 @@
 #include "proto/base/vec.h"
 #include "tests/unit/unit.h"
 
-#define BROKERS_MAX 5
-#define STALL_MS    2000
+constexpr int BROKERS_MAX = 5;
+constexpr int STALL_MS = 2000;
 
 struct moment {
     struct health_folder folders[BROKERS_MAX][2];

@@ -3,7 +3,7 @@
 #include "proto/base/map.h"
 #include "stored_kit.h"
 
-#define ANY_STATE 0x7f
+constexpr int ANY_STATE = 0x7f;
 
 static const struct uuid A = {{1}}, B = {{2}}, AT_SOURCE = {{9}};
 

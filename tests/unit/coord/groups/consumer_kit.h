@@ -9,10 +9,10 @@
 
 #include "coord/groups/consumer/group_consumer.h"
 
-#define CK_SESSION_MS   45000
-#define CK_REBALANCE_MS 60000
-#define CK_MEMBERS      16
-#define CK_TOKENS       8192
+constexpr int CK_SESSION_MS = 45000;
+constexpr int CK_REBALANCE_MS = 60000;
+constexpr int CK_MEMBERS = 16;
+constexpr int CK_TOKENS = 8192;
 
 struct ck_answer {
     bool came;

@@ -10,9 +10,9 @@
 #include "coord/groups/classic/group_classic.h"
 #include "tests/unit/unit.h"
 
-#define KIT_TOKENS       4096
-#define KIT_SESSION_MS   10000
-#define KIT_REBALANCE_MS 60000
+constexpr int KIT_TOKENS = 4096;
+constexpr int KIT_SESSION_MS = 10000;
+constexpr int KIT_REBALANCE_MS = 60000;
 
 struct group_answer {
     bool came;

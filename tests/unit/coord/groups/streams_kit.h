@@ -6,10 +6,10 @@
 
 #include "coord/groups/streams/streams_group.h"
 
-#define SK_SESSION_MS   45000
-#define SK_REBALANCE_MS 60000
-#define SK_MEMBERS      24
-#define SK_ITEMS        8 /* of each list in a topology */
+constexpr int SK_SESSION_MS = 45000;
+constexpr int SK_REBALANCE_MS = 60000;
+constexpr int SK_MEMBERS = 24;
+constexpr int SK_ITEMS = 8; /* of each list in a topology */
 
 struct sk_member {
     char id[16];

@@ -3,8 +3,8 @@
 
 #include "coord/groups/consumer/assignor.h"
 
-#define MEMBERS_MAX 40
-#define TOPICS_MAX  8
+constexpr int MEMBERS_MAX = 40;
+constexpr int TOPICS_MAX = 8;
 
 struct bench {
     struct kit kit;

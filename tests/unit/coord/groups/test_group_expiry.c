@@ -1,8 +1,8 @@
 /* Which offsets expire, and which topics a classic group subscribes to. */
 #include "group_kit.h"
 
-#define RETENTION_MS 1000
-#define OLD_MS       5000 /* wall clock of the commit */
+constexpr int RETENTION_MS = 1000;
+constexpr int OLD_MS = 5000; /* wall clock of the commit */
 
 /* Kafka's subscription metadata, version 1: topics "a" and "bc", no user data. */
 static const uint8_t METADATA[] = {0, 1, 0, 0, 0, 2, 0, 1, 'a', 0, 2, 'b', 'c', 0, 0, 0, 0};

@@ -6,10 +6,10 @@
 #include "coord/image/resource_config.h"
 #include "proto/base/rng.h"
 
-#define GROUP       SLICE("g")
-#define SESSION_MS  45000
-#define BEAT_MS     5000
-#define MEMBERS_MAX 24
+#define GROUP SLICE("g")
+constexpr int SESSION_MS = 45000;
+constexpr int BEAT_MS = 5000;
+constexpr int MEMBERS_MAX = 24;
 
 struct world {
     struct kit kit;

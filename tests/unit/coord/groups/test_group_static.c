@@ -254,7 +254,7 @@ TEST(a_broken_state_is_an_error_and_leaves_an_empty_group)
 
 /* --- Random requests --- */
 
-#define RANDOM_MEMBERS 6
+constexpr int RANDOM_MEMBERS = 6;
 
 struct random_member {
     char id[64];

@@ -3,8 +3,8 @@
 
 #include "proto/base/rng.h"
 
-#define SEEDS 60
-#define STEPS 300
+constexpr int SEEDS = 60;
+constexpr int STEPS = 300;
 
 /* A word count: the second of its two subtopologies has a store. */
 static struct streams_kit *counting(int32_t partitions, int threads, int32_t standbys)

@@ -3,8 +3,8 @@
 #include "proto/base/rng.h"
 #include "tests/unit/unit.h"
 
-#define KEYS 200
-#define KEPT 8
+constexpr int KEYS = 200;
+constexpr int KEPT = 8;
 
 struct pair {
     int32_t key, value;

@@ -7,8 +7,8 @@
 #include "proto/handover.h"
 #include "tests/unit/coord/metadata/metadata_kit.h"
 
-#define BROKERS   3
-#define STEPS_MAX 12 /* more steps without a new fault are a loop */
+constexpr int BROKERS = 3;
+constexpr int STEPS_MAX = 12; /* more steps without a new fault are a loop */
 
 enum health { WELL, SLOW, REACHED_AGAIN, UNREACHED, FULL, HUNG, DOWN, HEALTHS };
 

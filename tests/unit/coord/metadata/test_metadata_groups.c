@@ -38,7 +38,7 @@ TEST(a_deposed_coordinator_is_refused)
     kit_deinit(&k);
 }
 
-#define START_MS 1000
+constexpr int START_MS = 1000;
 
 /* Begins and ends a transaction of this producer. Returns the command that would complete it. */
 static struct complete_txn ending_txn(struct kit *k, const struct command_txn_producer *p)

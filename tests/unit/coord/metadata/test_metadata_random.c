@@ -10,9 +10,9 @@
 
 #include "proto/base/rng.h"
 
-#define NODES          5
-#define COMMANDS_COUNT 400
-#define SEEDS          60
+constexpr int NODES = 5;
+constexpr int COMMANDS_COUNT = 400;
+constexpr int SEEDS = 60;
 
 struct world {
     struct kit a;

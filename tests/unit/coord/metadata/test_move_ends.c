@@ -7,7 +7,7 @@
 #include "proto/handover.h"
 #include "tests/unit/coord/metadata/metadata_kit.h"
 
-#define BROKERS 5
+constexpr int BROKERS = 5;
 
 static void begin(struct kit *k, int level, const char *min_isr, int replicas)
 {

@@ -4,10 +4,10 @@
 #include "proto/base/vec.h"
 #include "tests/unit/unit.h"
 
-#define LOOK_MS 500
-#define NEAR_US 2000
-#define FAR_US  60000
-#define LONG_MS (3 * NEARNESS_WATCH_MS)
+constexpr int LOOK_MS = 500;
+constexpr int NEAR_US = 2000;
+constexpr int FAR_US = 60000;
+constexpr int LONG_MS = 3 * NEARNESS_WATCH_MS;
 
 #define MAJORITY_US(...)                                                                           \
     nearness_majority_us((int32_t[]){__VA_ARGS__}, sizeof((int32_t[]){__VA_ARGS__}) / 4)

@@ -2,7 +2,7 @@
 #include "coord/metadata/txn_ages.h"
 #include "tests/unit/unit.h"
 
-#define YEAR_MS (INT64_C(365) * 24 * 3600 * 1000)
+constexpr int64_t YEAR_MS = INT64_C(365) * 24 * 3600 * 1000;
 
 TEST(it_is_as_old_as_it_was_seen)
 {

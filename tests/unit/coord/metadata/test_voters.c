@@ -3,8 +3,8 @@
 #include "proto/base/vec.h"
 #include "tests/unit/unit.h"
 
-#define REPLACE_MS 60000
-#define SILENT_MS  (REPLACE_MS + 1)
+constexpr int REPLACE_MS = 60000;
+constexpr int SILENT_MS = REPLACE_MS + 1;
 
 static struct voters_member voter(int32_t id)
 {

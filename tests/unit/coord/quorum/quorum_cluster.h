@@ -17,8 +17,8 @@
 #include "proto/base/clock.h"
 #include "proto/base/rng.h"
 
-#define NODES   4
-#define WAIT_MS 20000
+constexpr int NODES = 4;
+constexpr int WAIT_MS = 20000;
 
 struct cluster;
 

@@ -9,8 +9,8 @@
 #include "tests/unit/coord/quorum/quorum_cluster.h"
 #include "tests/unit/unit.h"
 
-#define OLD_TERM 1
-#define NEW_TERM 2
+constexpr int OLD_TERM = 1;
+constexpr int NEW_TERM = 2;
 
 static atomic_int closings_fail; /* number of calls that will fail */
 

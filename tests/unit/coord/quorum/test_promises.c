@@ -2,7 +2,7 @@
 #include "tests/unit/coord/quorum/quorum_log_fixture.h"
 #include "tests/unit/unit.h"
 
-#define VOTE 3
+constexpr int VOTE = 3;
 
 static void votes_and_writes(const char *dir)
 {

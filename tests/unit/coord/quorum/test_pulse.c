@@ -2,7 +2,7 @@
 #include "coord/quorum/pulse.h"
 #include "tests/unit/unit.h"
 
-#define ELECTION 250
+constexpr int ELECTION = 250;
 
 /* A leader that a majority answered at time 1000, and whose entry was committed then. */
 static struct pulse sure_leader(void)

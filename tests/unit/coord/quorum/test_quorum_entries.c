@@ -5,7 +5,7 @@
 #include "coord/quorum/quorum_internal.h"
 #include "tests/unit/unit.h"
 
-#define PARTS_MAX 4
+constexpr int PARTS_MAX = 4;
 
 /* The messages as libraft would get them. take() frees their entries, as libraft does. */
 static struct raft_append_entries parts[PARTS_MAX];

@@ -7,8 +7,8 @@
 #include "tests/unit/coord/quorum/quorum_log_fixture.h"
 #include "tests/unit/unit.h"
 
-#define THRESHOLD  4
-#define OPERATIONS 30 /* more than a snapshot needs, with the file after it */
+constexpr int THRESHOLD = 4;
+constexpr int OPERATIONS = 30; /* more than a snapshot needs, with the file after it */
 
 /* Shared with the child processes. */
 static struct {

@@ -4,8 +4,8 @@
 #include "tests/unit/coord/quorum/quorum_cluster.h"
 #include "tests/unit/unit.h"
 
-#define BYTES_MAX (1 << 20)
-#define ROWS      50 /* offsets in one commit */
+constexpr int BYTES_MAX = 1 << 20;
+constexpr int ROWS = 50; /* offsets in one commit */
 
 static char note[4000];
 static bool snapshots_by_size;

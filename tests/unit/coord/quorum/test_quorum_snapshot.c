@@ -3,7 +3,7 @@
 #include "tests/unit/coord/quorum/quorum_log_fixture.h"
 #include "tests/unit/unit.h"
 
-#define THRESHOLD 10
+constexpr int THRESHOLD = 10;
 
 static atomic_bool dies_at_removal;
 

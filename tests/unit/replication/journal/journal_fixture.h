@@ -15,7 +15,7 @@
 #include "tests/unit/replication/fail_once.h"
 #include "tests/unit/replication/replicas_fixture.h"
 
-#define JOURNAL_BYTES (1 << 20)
+constexpr int JOURNAL_BYTES = 1 << 20;
 
 struct durable {
     ino_t inode;

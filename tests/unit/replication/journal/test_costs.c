@@ -2,7 +2,7 @@
 #include "replication/journal/costs.h"
 #include "tests/unit/unit.h"
 
-#define BYTES 1000
+constexpr int BYTES = 1000;
 
 /* `width` syncs begin together, and each takes `us`. */
 static void syncs(struct costs *c, int64_t *now_us, int width, int64_t us, int64_t quickest_us)

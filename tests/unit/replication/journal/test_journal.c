@@ -5,7 +5,7 @@
 #include "replication/log/recovery/survey.h"
 #include "tests/unit/replication/journal/journal_fixture.h"
 
-#define PARTITIONS 20
+constexpr int PARTITIONS = 20;
 
 static int stop_at_first(void *arg, const struct journal_entry *entry)
 {
@@ -663,7 +663,7 @@ static int64_t a_life(struct replicas *rs, bool crash)
 
 /* ThreadSanitizer is slow, and the threads are the same with each error. */
 #ifdef __SANITIZE_THREAD__
-#define ERRORS_TRIED 1
+constexpr int ERRORS_TRIED = 1;
 #else
 #define ERRORS_TRIED ((int)ARRAY_COUNT(FAIL_ERRORS))
 #endif

@@ -6,7 +6,7 @@
 #include "replication/log/log_internal.h"
 #include "tests/unit/replication/journal/journal_fixture.h"
 
-#define LOGS 20
+constexpr int LOGS = 20;
 
 static atomic_int file_syncs, folder_syncs;
 

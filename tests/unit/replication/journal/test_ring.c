@@ -9,7 +9,7 @@
 #include "replication/journal/stale.h"
 #include "tests/unit/unit.h"
 
-#define UNITS 40
+constexpr int UNITS = 40;
 
 TEST(a_block_never_takes_the_room_of_one_that_counts)
 {

@@ -16,8 +16,8 @@
 #include "replication/log/log_internal.h"
 #include "tests/unit/unit.h"
 
-#define FILES_MAX 256
-#define OPEN_MAX  3 /* so few that files are closed and reopened all the time */
+constexpr int FILES_MAX = 256;
+constexpr int OPEN_MAX = 3; /* so few that files are closed and reopened all the time */
 
 static inline int log_delete(struct log *log)
 {

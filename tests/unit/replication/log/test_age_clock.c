@@ -2,9 +2,9 @@
 #include "replication/log/cleanup/age_clock.h"
 #include "tests/unit/unit.h"
 
-#define HOUR_MS (INT64_C(3600) * 1000)
-#define YEAR_MS (365 * 24 * HOUR_MS)
-#define WALL_MS (50 * YEAR_MS)
+constexpr int64_t HOUR_MS = INT64_C(3600) * 1000;
+constexpr int64_t YEAR_MS = 365 * 24 * HOUR_MS;
+constexpr int64_t WALL_MS = 50 * YEAR_MS;
 
 TEST(it_follows_small_steps_and_steps_back)
 {

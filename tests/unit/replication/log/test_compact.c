@@ -3,7 +3,7 @@
 #include "replication/log/log_purges.h"
 #include "tests/unit/replication/fail_once.h"
 
-#define RECORDS_MAX 512
+constexpr int RECORDS_MAX = 512;
 
 static struct log_config compacted(void)
 {

@@ -7,10 +7,10 @@
 #include "replication/log/recovery/index_audit.h"
 #include "replication/scrub/scrub.h"
 
-#define ROUNDS      9
-#define START       2
-#define OFFSETS_MAX 128
-#define NAMES_MAX   40
+constexpr int ROUNDS = 9;
+constexpr int START = 2;
+constexpr int OFFSETS_MAX = 128;
+constexpr int NAMES_MAX = 40;
 
 struct file {
     char name[64];

@@ -195,7 +195,7 @@ CACHE_TEST(a_removed_file_is_closed_by_the_thread_that_syncs_it)
     assert_int_equal(file_cache_open_count(faults.fs.files), 1); /* the other file */
 }
 
-#define THREADS 4
+constexpr int THREADS = 4;
 
 static struct file_cache *small;
 static char paths[ARRAY_COUNT(files)][128];

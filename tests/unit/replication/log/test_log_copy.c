@@ -5,7 +5,7 @@
 #include "replication/copy/log_copy.h"
 #include "replication/log/cleanup/compact.h"
 
-#define BATCHES 60 /* three segments */
+constexpr int BATCHES = 60; /* three segments */
 
 static char target[100];
 static struct log *source;

@@ -11,7 +11,7 @@
 
 #include "replication/log/log_txn.h"
 
-#define STEPS_MAX 12
+constexpr int STEPS_MAX = 12;
 
 struct world {
     struct log *log;
@@ -38,8 +38,8 @@ struct protocol {
 
 /* --- Batches: one record each, determined by the offset and the history --- */
 
-#define PRODUCER     7
-#define TXN_PRODUCER 8
+constexpr int PRODUCER = 7;
+constexpr int TXN_PRODUCER = 8;
 
 static int32_t epoch_at(const struct world *w, int64_t offset)
 {

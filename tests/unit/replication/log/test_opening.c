@@ -1,7 +1,7 @@
 /* Opening a log is canceled at each of its reads in turn. The log must stay as it was. */
 #include "log_fixture.h"
 
-#define SEGMENTS 6
+constexpr int SEGMENTS = 6;
 
 static struct {
     atomic_bool now;

@@ -51,7 +51,7 @@ static int64_t check(int16_t epoch, int32_t sequence, int32_t records)
     }
 }
 
-#define OK           (-100)
+constexpr int OK = -100;
 #define OUT_OF_ORDER (-1 - ERR_OUT_OF_ORDER_SEQUENCE_NUMBER)
 #define DUPLICATE    (-1 - ERR_DUPLICATE_SEQUENCE_NUMBER)
 #define REUSED       (-1 - ERR_UNKNOWN_PRODUCER_ID)

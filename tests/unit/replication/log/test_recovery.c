@@ -1,6 +1,6 @@
 #include "log_fixture.h"
 
-#define LARGE_SEGMENT 100000
+constexpr int LARGE_SEGMENT = 100000;
 
 static void file_path(const char *name, char path[512])
 {

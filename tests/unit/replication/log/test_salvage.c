@@ -2,8 +2,8 @@
 
 #include "replication/log/log_doubt.h"
 
-#define BATCHES 60
-#define END     (2 * BATCHES)
+constexpr int BATCHES = 60;
+constexpr int END = 2 * BATCHES;
 
 static struct log_config config;
 static int64_t bases[8], batch_bytes, segments;

@@ -4,8 +4,8 @@
 #include "replication/queues/ranges.h"
 #include "tests/unit/unit.h"
 
-#define OFFSETS 120
-#define NONE    (-1)
+constexpr int OFFSETS = 120;
+constexpr int NONE = -1;
 
 /* Each kind is another state. The kinds 1 and 2 are held, and 3 and 4 have a due time. */
 static struct span span_of(int kind, int64_t first_offset, int64_t end_offset)

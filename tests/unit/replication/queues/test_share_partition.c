@@ -4,10 +4,10 @@
 #include "replication/queues/share_take.h"
 #include "tests/unit/unit.h"
 
-#define WALL_MS       INT64_C(1800000000000)
-#define HOUR_MS       INT64_C(3600000)
-#define BATCH_RECORDS 128 /* for reading notes */
-#define MEMBER        7
+constexpr int64_t WALL_MS = INT64_C(1800000000000);
+constexpr int64_t HOUR_MS = INT64_C(3600000);
+constexpr int BATCH_RECORDS = 128; /* for reading notes */
+constexpr int MEMBER = 7;
 
 struct queue {
     struct share_partition sp;
@@ -202,7 +202,7 @@ TEST(million_delayed_records_need_few_spans_and_are_not_in_the_way)
     queue_deinit(&q);
 }
 
-#define SCATTERED 20000 /* records, due in another order within as many milliseconds */
+constexpr int SCATTERED = 20000; /* records, due in another order within as many milliseconds */
 
 static struct share_note scattered(int64_t offset)
 {
