@@ -192,7 +192,7 @@ static enum error_code write_batches(struct log *log, const uint8_t *bytes, size
     }
     enum error_code code = log_disk_error(log, "append", err);
     if (cut_error != 0)
-        log_disk_error(log, "cut off partial write", fs_error_final(cut_error));
+        (void)log_disk_error(log, "cut off partial write", fs_error_final(cut_error));
     return code;
 }
 

@@ -104,7 +104,7 @@ static void node_register(struct node *node)
     memcpy(hello.incarnation.bytes, &unique, sizeof(unique));
     command_encode_register_broker(&node->c->command, &hello);
     CHECK(submit(node->c, &node->broker_epoch) == ERR_NONE);
-    SUBMIT(node->c, unfence_broker, broker_change, node->id, -1);
+    (void)SUBMIT(node->c, unfence_broker, broker_change, node->id, -1);
 }
 
 /* A replica that no election counts on may return with an empty disk, or with an old one. */
@@ -129,7 +129,7 @@ void node_start(struct node *node)
     struct partition_config config = config_of(node->c);
     struct log *log;
     trace(w, "%s starts%s", node->name, disk_harm(node));
-    SUBMIT(node->c, fence_broker, broker_change, node->id, -1);
+    (void)SUBMIT(node->c, fence_broker, broker_change, node->id, -1);
     node_register(node);
     config.log.cleaned_offset = node->cleaned_offset;
     node->fs = disk_fs(node->disk);
@@ -167,7 +167,7 @@ void node_crash(struct node *node)
     node_close(node);
     disk_crash(node->disk, &node->w->rng);
     node->back_ms = node->w->now_ms + draw(node->w, node->w->plan.away_ms);
-    SUBMIT(node->c, fence_broker, broker_change, node->id, -1);
+    (void)SUBMIT(node->c, fence_broker, broker_change, node->id, -1);
     COUNT(node->w, crashes, 1);
 }
 
@@ -193,9 +193,9 @@ void node_react(struct node *node, const struct partition_effects *fx)
         return;
     for (int i = 0; i < to->isr_count; i++)
         members[i] = (struct command_isr_member){to->isr[i], to->broker_epochs[i]};
-    enum error_code err =
-        SUBMIT(node->c, alter_partition, alter_partition, node->id, node->broker_epoch, TOPIC_ID, 0,
-               to->leader_epoch, to->partition_epoch, members, to->isr_count, to->verdict);
+    enum error_code err = (void)SUBMIT(node->c, alter_partition, alter_partition, node->id,
+                                       node->broker_epoch, TOPIC_ID, 0, to->leader_epoch,
+                                       to->partition_epoch, members, to->isr_count, to->verdict);
     struct node *last = &node->c->nodes[to->isr[to->isr_count - 1]];
     if (err != ERR_NONE) {
         partition_proposal_failed(node->p, to, err, node->w->now_ms);
@@ -210,7 +210,7 @@ static void log_report(struct node *node)
 {
     struct command_log log = {TOPIC_ID, 0, state_of(node->c)->leader_epoch, {.node_id = node->id}};
     replica_report_offsets(node->p, &log.report);
-    SUBMIT(node->c, report_logs, report_logs, node->id, node->broker_epoch, &log, 1);
+    (void)SUBMIT(node->c, report_logs, report_logs, node->id, node->broker_epoch, &log, 1);
 }
 
 void node_apply(struct node *node)
@@ -269,8 +269,8 @@ void cluster_init(struct cluster *c, struct world *w, char name, const struct cl
     *c = (struct cluster){w,           name,           w->plan.stores[name - 'A'], metadata_new(),
                           .epoch = -1, .cut_epoch = -1};
     struct image_config minimum = {SLICE("min.insync.replicas"), SLICE("1")}; /* as in the plan */
-    SUBMIT(c, form_cluster, form_cluster, slice_of(&c->name, 1), .configs = &minimum,
-           .configs_count = 1, .level = w->plan.level);
+    (void)SUBMIT(c, form_cluster, form_cluster, slice_of(&c->name, 1), .configs = &minimum,
+                 .configs_count = 1, .level = w->plan.level);
     if (c->has_store)
         metadata_load_resource(c->m, RESOURCE_TIER, TIER_RESOURCE,
                                (struct image_config){SLICE(TIER_STORES), SLICE("id")});

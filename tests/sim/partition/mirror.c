@@ -29,7 +29,7 @@ static void note(struct node *node, struct mirror_note what)
     what.topic_id = TOPIC_ID;
     what.leader_epoch = partition_leader_epoch(node->p);
     if (node->w->healing || draw(node->w, 4) > 0) /* else the command is lost */
-        SUBMIT(node->c, note_mirrored, note_mirrored, &what, 1);
+        (void)SUBMIT(node->c, note_mirrored, note_mirrored, &what, 1);
 }
 
 static void need_serve(struct node *node, struct mirror_need need)

@@ -93,7 +93,7 @@ static void freeze(struct node *node)
 {
     trace(node->w, "%s freezes", node->name);
     node->frozen_until_ms = node->w->now_ms + 1 + draw(node->w, node->w->plan.away_ms);
-    SUBMIT(node->c, fence_broker, broker_change, node->id, -1);
+    (void)SUBMIT(node->c, fence_broker, broker_change, node->id, -1);
     COUNT(node->w, freezes, 1);
 }
 
@@ -109,13 +109,14 @@ static void reassign(struct node *first)
         if (*id != first->id && count < REPLICAS)
             replicas[count++] = *id;
     COUNT(first->w, moves, !hosts(first));
-    SUBMIT(first->c, alter_reassignment, alter_reassignment, SLICE("t"), 0, replicas, REPLICAS,
-           false);
+    (void)SUBMIT(first->c, alter_reassignment, alter_reassignment, SLICE("t"), 0, replicas,
+                 REPLICAS, false);
 }
 
 static void elect(struct cluster *c, bool unclean)
 {
-    SUBMIT(c, elect_leaders, elect_leaders, unclean, &(struct command_partition){SLICE("t"), 0}, 1);
+    (void)SUBMIT(c, elect_leaders, elect_leaders, unclean,
+                 &(struct command_partition){SLICE("t"), 0}, 1);
 }
 
 /* So many elections that the mirror's leader epoch is passed. */
@@ -123,8 +124,8 @@ static void epochs_race(struct cluster *c)
 {
     for (int i = 0; i < MIRROR_EPOCHS_AHEAD / 2 + 10 && state_of(c)->leader >= 0; i++) {
         int leader = state_of(c)->leader;
-        SUBMIT(c, fence_broker, broker_change, leader, -1);
-        SUBMIT(c, unfence_broker, broker_change, leader, -1);
+        (void)SUBMIT(c, fence_broker, broker_change, leader, -1);
+        (void)SUBMIT(c, unfence_broker, broker_change, leader, -1);
     }
 }
 
@@ -214,7 +215,7 @@ static void node_step(struct node *node)
     if (!runs(node))
         return;
     if (node->frozen_until_ms > 0)
-        SUBMIT(node->c, unfence_broker, broker_change, node->id, -1);
+        (void)SUBMIT(node->c, unfence_broker, broker_change, node->id, -1);
     node->frozen_until_ms = 0;
     if (draw(w, 3) == 0) /* the metadata reaches each node late */
         node_apply(node);

@@ -123,7 +123,7 @@ KIT_TEST(a_failover_of_10000_partitions_is_a_few_rows_that_know_each_of_them)
 
 KIT_TEST(a_demotion_is_named_with_its_cause)
 {
-    kit_topic_on(&k, "t", "2", IDS(1, 2, 3), 3);
+    assert_int_equal(kit_topic_on(&k, "t", "2", IDS(1, 2, 3), 3), ERR_NONE);
     struct image *before = metadata_image(k.m);
     struct demote_broker c = {kit_broker(1),
                               {DEMOTION_STUCK, 1, SLICE("/a is full"), SLICE_NULL, 1}};
@@ -138,9 +138,9 @@ KIT_TEST(a_slow_follower_and_an_unclean_election_are_named)
 {
     struct command_partition p = {SLICE("t"), 0};
     struct elect_leaders unclean = {.unclean = true, .partitions = &p, .partitions_count = 1};
-    kit_topic_on(&k, "t", "1", IDS(1, 2), 2);
+    assert_int_equal(kit_topic_on(&k, "t", "1", IDS(1, 2), 2), ERR_NONE);
     struct image *before = metadata_image(k.m);
-    kit_isr(&k, "t", IDS(1), 1);
+    assert_int_equal(kit_isr(&k, "t", IDS(1), 1), ERR_NONE);
     record_since(before);
     newest_says("isr", "Topic t, partition 0: broker 2 left the ISR, because broker 2 did not keep "
                        "up with the leader.");

@@ -55,17 +55,17 @@ TEST(the_common_index_is_that_of_the_last_unfenced_broker)
     join(&b, 1, 1, 11);
     join(&b, 2, 1, 12);
     behind.applied_index = 3;
-    say(&b, &behind);
-    hello(&b, 1, 1, 11);
+    assert_int_equal(say(&b, &behind), ERR_NONE);
+    assert_int_equal(hello(&b, 1, 1, 11), ERR_NONE);
     assert_int_equal(b.answer.common_index, 3);
     controller_activate(b.c, kit_image(&b.k), b.now_ms);
-    hello(&b, 1, 1, 11);
+    assert_int_equal(hello(&b, 1, 1, 11), ERR_NONE);
     assert_int_equal(b.answer.common_index, -1); /* a new controller has not heard broker 2 */
     tick(&b, TIMEOUT / 2);
-    hello(&b, 1, 1, 11);
+    assert_int_equal(hello(&b, 1, 1, 11), ERR_NONE);
     tick(&b, TIMEOUT / 2);
     assert_true(fenced(&b, 2));
-    hello(&b, 1, 1, 11);
+    assert_int_equal(hello(&b, 1, 1, 11), ERR_NONE);
     assert_int_equal(b.answer.common_index, kit_image(&b.k)->index);
     bench_deinit(&b);
 }
@@ -79,7 +79,7 @@ TEST(silence_fences_after_the_session_timeout)
     assert_false(fenced(&b, 1));
     tick(&b, 100);
     assert_true(fenced(&b, 1));
-    hello(&b, 1, 1, 11); /* the broker was only paused */
+    assert_int_equal(hello(&b, 1, 1, 11), ERR_NONE); /* the broker was only paused */
     assert_false(fenced(&b, 1));
     bench_deinit(&b);
 }
@@ -89,19 +89,19 @@ TEST(a_broker_gets_no_lease_once_its_fence_is_proposed)
     struct bench b;
     bench_init(&b);
     for (int i = 0; i < 3; i++)
-        hello(&b, 1, 1, 1);
+        assert_int_equal(hello(&b, 1, 1, 1), ERR_NONE);
     assert_false(b.answer.fenced);
     tick(&b, TIMEOUT - 100);
     struct controller_effects fx = {0};
     controller_tick(b.c, kit_image(&b.k), b.now_ms += 100, &fx);
     assert_int_equal(fx.commands.count, 1);
     controller_effects_deinit(&fx); /* the command is on its way, or lost */
-    hello(&b, 1, 1, 1);
+    assert_int_equal(hello(&b, 1, 1, 1), ERR_NONE);
     assert_true(b.answer.fenced);
     tick(&b, 1000);
     assert_true(fenced(&b, 1));
     for (int i = 0; i < 2; i++)
-        hello(&b, 1, 1, 1);
+        assert_int_equal(hello(&b, 1, 1, 1), ERR_NONE);
     assert_false(b.answer.fenced);
     bench_deinit(&b);
 }
@@ -237,7 +237,7 @@ TEST(a_new_controller_asks_all_and_fences_at_once_who_refuses)
     join(&b, 1, 1, 11);
     join(&b, 2, 1, 12);
     controller_activate(b.c, kit_image(&b.k), b.now_ms);
-    hello(&b, 2, 1, 22);
+    assert_int_equal(hello(&b, 2, 1, 22), ERR_NONE);
     tick(&b, 100);
     assert_int_equal(b.probes.count, 1); /* broker 2 sent a hello and needs no probe */
     assert_int_equal(b.probes.items[0], 1);
@@ -284,7 +284,7 @@ TEST(a_broker_that_wants_to_leave_may_go_when_its_work_is_elsewhere)
     bench_init(&b);
     join(&b, 1, 1, 11);
     join(&b, 2, 1, 12);
-    kit_topic_on(&b.k, "t", "1", IDS(1, 2), 2);
+    assert_int_equal(kit_topic_on(&b.k, "t", "1", IDS(1, 2), 2), ERR_NONE);
     struct image_endpoint endpoint;
     struct controller_hello h = hello_of(1, 1, 11, &endpoint);
     h.want_shutdown = true;
@@ -320,13 +320,13 @@ TEST(leaderships_return_to_the_preferred_replicas)
     bench_init(&b);
     join(&b, 1, 1, 11);
     join(&b, 2, 1, 12);
-    kit_topic_on(&b.k, "t", "1", IDS(1, 2), 2);
+    assert_int_equal(kit_topic_on(&b.k, "t", "1", IDS(1, 2), 2), ERR_NONE);
     KIT_FENCE(&b.k, 1);
     join(&b, 1, 1, 11);
     assert_int_equal(kit_isr(&b.k, "t", IDS(2, 1), 2), ERR_NONE);
     for (int i = 0; i < 3100 && kit_partition(&b.k, "t", 0)->leader == 2; i++) {
-        hello(&b, 1, 1, 11);
-        hello(&b, 2, 1, 12);
+        assert_int_equal(hello(&b, 1, 1, 11), ERR_NONE);
+        assert_int_equal(hello(&b, 2, 1, 12), ERR_NONE);
         tick(&b, 100);
     }
     assert_int_equal(kit_partition(&b.k, "t", 0)->leader, 1);
@@ -340,15 +340,15 @@ TEST(leaderships_return_to_the_good_folder_of_a_demoted_broker)
     kit_level(&b.k, LEVEL_NOW);
     join(&b, 1, 1, 11);
     join(&b, 2, 1, 12);
-    kit_topic_on(&b.k, "t", "1", IDS(1, 2), 2);
+    assert_int_equal(kit_topic_on(&b.k, "t", "1", IDS(1, 2), 2), ERR_NONE);
     KIT_FENCE(&b.k, 1);
     join(&b, 1, 1, 11);
     assert_int_equal(kit_isr(&b.k, "t", IDS(2, 1), 2), ERR_NONE);
     struct demote_broker c = {kit_broker(1), {.kind = DEMOTION_STUCK, .partitions = SLICE("")}};
     assert_int_equal(KIT_RUN(&b.k, demote_broker, &c), ERR_NONE);
     for (int i = 0; i < 3100 && kit_partition(&b.k, "t", 0)->successor < 0; i++) {
-        hello(&b, 1, 1, 11);
-        hello(&b, 2, 1, 12);
+        assert_int_equal(hello(&b, 1, 1, 11), ERR_NONE);
+        assert_int_equal(hello(&b, 2, 1, 12), ERR_NONE);
         tick(&b, 100);
     }
     assert_int_equal(kit_partition(&b.k, "t", 0)->successor, 1);

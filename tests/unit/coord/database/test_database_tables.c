@@ -150,7 +150,7 @@ TEST_WITH(topics_that_are_deleted_together_read_the_offsets_once, set_up, tear_d
     struct slice both[] = {buffer_slice(&first), buffer_slice(&second)};
     kit_batch(&n->k, &(struct command_batch){
                          .node_id = 7, .sequence = 1, .commands = both, .commands_count = 2});
-    stored(n, ERR_NONE);
+    (void)stored(n, ERR_NONE);
     assert_false(mentions(n, "name<>'removals'", "tiered"));
     sqlite3_stmt *st = n->database->statements[DATABASE_DELETE_TOPIC_OFFSETS];
     assert_int_equal(sqlite3_stmt_status(st, SQLITE_STMTSTATUS_RUN, 0), 1);

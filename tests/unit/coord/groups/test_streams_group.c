@@ -272,7 +272,10 @@ static void step(struct streams_kit *k, struct rng *rng, int members)
         if (sk_send(k, i, m->epoch) != ERR_NONE)
             sk_forget(m);
     } else if (what < 85) {
-        sk_send(k, i, m->instance != nullptr ? CONSUMER_EPOCH_LEAVE_STATIC : CONSUMER_EPOCH_LEAVE);
+        assert_int_equal(
+            sk_send(k, i,
+                    m->instance != nullptr ? CONSUMER_EPOCH_LEAVE_STATIC : CONSUMER_EPOCH_LEAVE),
+            ERR_NONE);
     } else if (what < 89) {
         sk_failover(k);
     } else if (what < 91) {

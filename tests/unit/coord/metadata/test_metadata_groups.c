@@ -21,7 +21,7 @@ TEST(a_deposed_coordinator_is_refused)
     struct kit k;
     kit_init(&k);
     kit_brokers(&k, 2);
-    kit_topic_on(&k, "t", "1", IDS(1, 2), 2);
+    assert_int_equal(kit_topic_on(&k, "t", "1", IDS(1, 2), 2), ERR_NONE);
     struct command_offset row;
     struct commit_offsets c = offsets_of(&k, SLICE("g"), &row);
     assert_int_equal(KIT_RUN(&k, commit_offsets, &c), ERR_NONE);
@@ -63,7 +63,7 @@ TEST(a_deposed_coordinator_begins_fills_and_ends_no_transaction)
     kit_init(&k);
     kit_level(&k, LEVEL_TXN_SLOTS);
     kit_brokers(&k, 2);
-    kit_topic_on(&k, "t", "1", IDS(1, 2), 2);
+    assert_int_equal(kit_topic_on(&k, "t", "1", IDS(1, 2), 2), ERR_NONE);
     struct slice id = SLICE("x");
     const struct image_slot *slot = &kit_image(&k)->slots[image_slot_of(id)];
     int64_t former = slot->epoch;
@@ -92,7 +92,7 @@ TEST(a_deposed_coordinator_completes_no_transaction)
     struct kit k;
     kit_init(&k);
     kit_brokers(&k, 2);
-    kit_topic_on(&k, "t", "1", IDS(1, 2), 2);
+    assert_int_equal(kit_topic_on(&k, "t", "1", IDS(1, 2), 2), ERR_NONE);
     struct init_txn_producer init = {
         .transactional_id = SLICE("x"), .timeout_ms = 60000, .producer_id = -1, .epoch = -1};
     assert_int_equal(KIT_RUN(&k, init_txn_producer, &init), ERR_NONE);
@@ -141,7 +141,7 @@ TEST(an_offset_below_zero_is_one_for_newer_software)
         kit_init(&k);
         kit_level(&k, level);
         kit_brokers(&k, 1);
-        kit_topic_on(&k, "t", "1", IDS(1), 1);
+        assert_int_equal(kit_topic_on(&k, "t", "1", IDS(1), 1), ERR_NONE);
         struct command_offset row;
         struct commit_offsets c = offsets_of(&k, SLICE("g"), &row);
         row.offset = -2;
@@ -158,7 +158,7 @@ TEST(offset_commits_leave_the_image_alone)
     struct kit k;
     kit_init(&k);
     kit_brokers(&k, 1);
-    kit_topic_on(&k, "t", "1", IDS(1), 1);
+    assert_int_equal(kit_topic_on(&k, "t", "1", IDS(1), 1), ERR_NONE);
     struct image *before = metadata_image(k.m);
     struct command_offset row;
     struct commit_offsets c = offsets_of(&k, SLICE("g"), &row);
@@ -173,8 +173,8 @@ TEST(an_image_shares_what_did_not_change)
     struct kit k;
     kit_init(&k);
     kit_brokers(&k, 2);
-    kit_topic_on(&k, "a", "1", IDS(1, 2), 2);
-    kit_topic_on(&k, "b", "1", IDS(2), 1);
+    assert_int_equal(kit_topic_on(&k, "a", "1", IDS(1, 2), 2), ERR_NONE);
+    assert_int_equal(kit_topic_on(&k, "b", "1", IDS(2), 1), ERR_NONE);
     struct image *before = metadata_image(k.m);
     assert_int_equal(kit_isr(&k, "a", IDS(1), 1), ERR_NONE);
     struct image *after = metadata_image(k.m);
@@ -313,8 +313,8 @@ TEST(a_state_rebuilt_from_rows_is_the_same)
     struct form_cluster form = {SLICE("id"), 1, nullptr, 0, LEVEL_NOW};
     KIT_RUN(&k, form_cluster, &form);
     kit_brokers(&k, 3);
-    kit_topic(&k, "b", 4, 3);
-    kit_topic_on(&k, "a", "2", IDS(1, 2), 2);
+    assert_int_equal(kit_topic(&k, "b", 4, 3), ERR_NONE);
+    assert_int_equal(kit_topic_on(&k, "a", "2", IDS(1, 2), 2), ERR_NONE);
     KIT_FENCE(&k, 2);
     struct allocate_producer_ids c = {1};
     KIT_RUN(&k, allocate_producer_ids, &c);

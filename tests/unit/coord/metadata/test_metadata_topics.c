@@ -151,7 +151,7 @@ TEST(partitions_are_added_but_never_taken)
     struct kit k;
     kit_init(&k);
     kit_brokers(&k, 3);
-    kit_topic(&k, "t", 3, 2);
+    assert_int_equal(kit_topic(&k, "t", 3, 2), ERR_NONE);
     struct create_partitions c = {.topic = SLICE("t"), .count = 3, .assignments_count = -1};
     assert_int_equal(KIT_RUN(&k, create_partitions, &c), ERR_INVALID_PARTITIONS);
     c.count = 5;
@@ -174,7 +174,7 @@ TEST(a_topic_made_anew_has_another_id)
     struct kit k;
     kit_init(&k);
     kit_brokers(&k, 1);
-    kit_topic(&k, "t", 1, 1);
+    assert_int_equal(kit_topic(&k, "t", 1, 1), ERR_NONE);
     struct image *old = metadata_image(k.m);
     struct delete_topic d = {image_find_topic(old, SLICE("t"))->id};
     assert_int_equal(KIT_RUN(&k, delete_topic, &d), ERR_NONE);
@@ -213,7 +213,7 @@ TEST(blanks_around_an_entry_do_not_keep_it_in_its_list)
         kit_init(&k);
         kit_level(&k, level);
         kit_brokers(&k, 1);
-        kit_topic(&k, "t", 1, 1);
+        assert_int_equal(kit_topic(&k, "t", 1, 1), ERR_NONE);
         assert_int_equal(alter(&k, "cleanup.policy", CONFIG_SET, "compact, delete"), ERR_NONE);
         assert_int_equal(alter(&k, "cleanup.policy", CONFIG_SUBTRACT, "delete"), ERR_NONE);
         assert_setting(&k, "cleanup.policy", trims ? "compact" : "compact, delete");
@@ -229,7 +229,7 @@ TEST(settings_are_set_deleted_appended_and_subtracted)
     struct kit k;
     kit_init(&k);
     kit_brokers(&k, 1);
-    kit_topic(&k, "t", 1, 1);
+    assert_int_equal(kit_topic(&k, "t", 1, 1), ERR_NONE);
     assert_int_equal(alter(&k, "cleanup.policy", CONFIG_APPEND, "compact"), ERR_NONE);
     assert_setting(&k, "cleanup.policy", "delete,compact");
     assert_int_equal(alter(&k, "cleanup.policy", CONFIG_APPEND, "compact"), ERR_NONE);
@@ -272,7 +272,7 @@ TEST(a_value_comes_from_the_nearest_layer)
     struct kit k;
     kit_init(&k);
     kit_brokers(&k, 1);
-    kit_topic(&k, "t", 1, 1);
+    assert_int_equal(kit_topic(&k, "t", 1, 1), ERR_NONE);
     const struct image *img = kit_image(&k);
     const struct image_topic *t = image_find_topic(img, SLICE("t"));
     struct config_node node = {1, static_hours, nullptr};
@@ -307,7 +307,7 @@ TEST(settings_that_only_newer_software_knows_are_kept)
     struct kit k;
     kit_init(&k);
     kit_brokers(&k, 1);
-    kit_topic(&k, "t", 1, 1);
+    assert_int_equal(kit_topic(&k, "t", 1, 1), ERR_NONE);
     struct command_config_op op = {SLICE("of.next.year"), CONFIG_SET, SLICE("a")};
     struct alter_configs c = {.topic = SLICE("t"), .ops = &op, .ops_count = 1};
     assert_int_equal(KIT_RUN(&k, alter_configs, &c), ERR_NONE);
