@@ -58,7 +58,7 @@ bool subsystems_are_awaited(const struct subsystems *all, const struct image *im
 /* Frees the settings of `topic`. */
 static enum error_code topic_check(const struct services *s, const struct image *img,
                                    const struct image_topic *before, struct image_topic *topic,
-                                   char reason[200])
+                                   struct reason *reason)
 {
     enum error_code err = ERR_NONE;
     FOR_EACH_HOOK (i, check_topic)
@@ -69,7 +69,7 @@ static enum error_code topic_check(const struct services *s, const struct image 
 }
 
 enum error_code subsystems_check_create(const struct services *s, const struct image *img,
-                                        const struct create_topic *c, char reason[200])
+                                        const struct create_topic *c, struct reason *reason)
 {
     struct image_topic topic = {.name = c->name, .configs_count = c->configs_count};
     topic.configs = topic_config_set_new(c->configs, &topic.configs_count);
@@ -77,7 +77,7 @@ enum error_code subsystems_check_create(const struct services *s, const struct i
 }
 
 enum error_code subsystems_check_alter(const struct services *s, const struct image *img,
-                                       const struct alter_configs *c, char reason[200])
+                                       const struct alter_configs *c, struct reason *reason)
 {
     struct image_topic topic = {.name = c->topic};
     if (slice_is_null(c->topic))

@@ -70,7 +70,7 @@ struct subsystem {
     /* May refuse a topic's settings. `topic` has only those and its name. `before` may be NULL. */
     enum error_code (*check_topic)(const struct services *services, const struct image *img,
                                    const struct image_topic *before,
-                                   const struct image_topic *topic, char reason[200]);
+                                   const struct image_topic *topic, struct reason *reason);
 
     /* Adds to /metrics, on the HTTP port's thread. It must not wait. */
     void (*metrics)(const struct services *from, struct exposition *e);
@@ -111,6 +111,7 @@ struct subsystems {
         struct {
 #define SUBSYSTEM(name, hooks, type, ...) type *name;
 #include "broker/subsystems.def"
+#include "proto/reason.h"
 #undef SUBSYSTEM
         };
         void *states[SUBSYSTEMS_COUNT];
@@ -138,6 +139,6 @@ bool subsystems_are_awaited(const struct subsystems *all, const struct image *im
 
 /* These run check_topic(). Call them after metadata_check_*() has allowed the command. */
 enum error_code subsystems_check_create(const struct services *s, const struct image *img,
-                                        const struct create_topic *c, char reason[200]);
+                                        const struct create_topic *c, struct reason *reason);
 enum error_code subsystems_check_alter(const struct services *s, const struct image *img,
-                                       const struct alter_configs *c, char reason[200]);
+                                       const struct alter_configs *c, struct reason *reason);

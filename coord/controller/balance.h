@@ -20,6 +20,7 @@
 #include "coord/image/image.h"
 #include "coord/metadata/partition_set.h"
 #include "proto/base/vec.h"
+#include "proto/reason.h"
 
 struct balance_move {
     struct slice topic; /* points into the image */
@@ -128,7 +129,7 @@ int32_t balance_partly(const struct image *img);
 /* --- Draining: everything moves off a broker that is to leave (image/cordon.h) --- */
 
 /* Checks that the other brokers can take what this one has. Otherwise reason says why not. */
-enum error_code drain_check(const struct image *img, int32_t node_id, char reason[200]);
+enum error_code drain_check(const struct image *img, int32_t node_id, struct reason *reason);
 /* The number of its replicas, including those that are being moved to it or off it. */
 int32_t drain_left(const struct image *img, int32_t node_id);
 /* True when a drained broker still has replicas. */

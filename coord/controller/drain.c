@@ -20,25 +20,23 @@ int32_t drain_left(const struct image *img, int32_t node_id)
 
 /* Checks that this partition can do without the broker, which has a replica of it. */
 static enum error_code can_leave(const struct image_topic *topic, int32_t index, int32_t node_id,
-                                 int others, char reason[200])
+                                 int others, struct reason *reason)
 {
     const struct image_partition *p = &topic->partitions[index];
     const char *name = (const char *)topic->name.data;
     int size = (int)MIN(topic->name.size, 60), wanted = p->replicas_count - p->removing_count;
-    if (others < (topic_follows_brokers(topic) ? 1 : wanted)) {
-        snprintf(reason, 200,
-                 "Partition %d of topic %.*s has %d replicas, and without broker %d there are only "
-                 "%d brokers for them",
-                 index, size, name, wanted, node_id, others);
-        return ERR_INVALID_REPLICATION_FACTOR;
-    }
-    if (p->leader < 0 && p->isr_count + p->elr_count == 1 && p->isr[0] == node_id) {
-        snprintf(reason, 200,
-                 "Partition %d of topic %.*s can be copied from broker %d only, which is down: "
-                 "start it, or accept the loss of this partition's records",
-                 index, size, name, node_id);
-        return ERR_LEADER_NOT_AVAILABLE;
-    }
+    if (others < (topic_follows_brokers(topic) ? 1 : wanted))
+        return reason_refuse(
+            reason, ERR_INVALID_REPLICATION_FACTOR,
+            "Partition %d of topic %.*s has %d replicas, and without broker %d there are only "
+            "%d brokers for them",
+            index, size, name, wanted, node_id, others);
+    if (p->leader < 0 && p->isr_count + p->elr_count == 1 && p->isr[0] == node_id)
+        return reason_refuse(
+            reason, ERR_LEADER_NOT_AVAILABLE,
+            "Partition %d of topic %.*s can be copied from broker %d only, which is down: "
+            "start it, or accept the loss of this partition's records",
+            index, size, name, node_id);
     return ERR_NONE;
 }
 
@@ -57,14 +55,13 @@ static bool remains(const struct image *img, int32_t node_id)
     return obstacle_of(img, node_id) == nullptr;
 }
 
-/* Adds one other broker that does not count to the reason. */
-static void obstacle_name(const struct image *img, int32_t node_id, char reason[200])
+/* Appends to `reason` one broker other than `node_id` that cannot take replicas, and why. */
+static void obstacle_name(const struct image *img, int32_t node_id, struct reason *reason)
 {
-    size_t size = strlen(reason);
     FOR_EACH (b, img->brokers, img->brokers_count) {
         const char *obstacle = obstacle_of(img, (*b)->node_id);
         if (obstacle != nullptr && (*b)->node_id != node_id) {
-            snprintf(reason + size, 200 - size, ": broker %d is %s", (*b)->node_id, obstacle);
+            reason_add(reason, ": broker %d is %s", (*b)->node_id, obstacle);
             return;
         }
     }
@@ -78,7 +75,7 @@ static int remaining_count(const struct image *img)
     return count;
 }
 
-enum error_code drain_check(const struct image *img, int32_t node_id, char reason[200])
+enum error_code drain_check(const struct image *img, int32_t node_id, struct reason *reason)
 {
     int others = remaining_count(img) - remains(img, node_id);
     enum error_code err = ERR_NONE;

@@ -23,20 +23,20 @@ int level_of(const struct image *img)
         image_resource_config(img, RESOURCE_FEATURE, FEATURES_RESOURCE, SLICE(LEVEL_FEATURE)));
 }
 
-enum error_code level_check_change(const struct image *img, struct slice wanted, char reason[200])
+enum error_code level_check_change(const struct image *img, struct slice wanted,
+                                   struct reason *reason)
 {
     int now = level_of(img), next = parse(wanted);
-    if (next < now) {
-        snprintf(reason, 200, "The metadata may already use features of level %d", now);
-        return ERR_INVALID_UPDATE_VERSION;
-    }
+    if (next < now)
+        return reason_refuse(reason, ERR_INVALID_UPDATE_VERSION,
+                             "The metadata may already use features of level %d", now);
     for (int i = 0; next > now && i < img->brokers_count; i++) {
         const struct image_broker *b = img->brokers[i];
         if (b->level >= next)
             continue;
-        snprintf(reason, 200, "Broker %d knows levels up to %d only: upgrade or unregister it",
-                 b->node_id, b->level);
-        return ERR_INVALID_UPDATE_VERSION;
+        return reason_refuse(reason, ERR_INVALID_UPDATE_VERSION,
+                             "Broker %d knows levels up to %d only: upgrade or unregister it",
+                             b->node_id, b->level);
     }
     return ERR_NONE;
 }

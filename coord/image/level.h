@@ -34,6 +34,7 @@
 
 #include "coord/image/image.h"
 #include "proto/base/check.h"
+#include "proto/reason.h"
 
 constexpr int LEVEL_FIRST = 1; /* of clusters and brokers that do not name a level */
 constexpr int LEVEL_NOW = 7;   /* the highest level that this software knows */
@@ -208,7 +209,8 @@ int level_of(const struct image *img);
 
 /* Checks whether the cluster may change to this level (a number as text; null means LEVEL_FIRST).
  * ERR_INVALID_UPDATE_VERSION with a sentence in reason. */
-enum error_code level_check_change(const struct image *img, struct slice wanted, char reason[200]);
+enum error_code level_check_change(const struct image *img, struct slice wanted,
+                                   struct reason *reason);
 
 /* Logs the reason and ends the process when this metadata needs newer software. If the process went
  * on, it would decide differently from the other nodes. */

@@ -127,11 +127,11 @@ const struct topic_config *resource_config_find(int8_t kind, struct slice name)
     return nullptr;
 }
 
-static enum error_code unknown_name(int8_t kind, struct slice name, char reason[200])
+static enum error_code unknown_name(int8_t kind, struct slice name, struct reason *reason)
 {
     const char *what = kind == RESOURCE_GROUP ? "Unknown group config name"
                                               : "Unknown client metrics configuration";
-    snprintf(reason, 200, "%s: %.*s", what, (int)MIN(name.size, 100), (const char *)name.data);
+    reason_set(reason, "%s: %.*s", what, (int)MIN(name.size, 100), (const char *)name.data);
     return kind == RESOURCE_GROUP ? ERR_INVALID_CONFIG : ERR_INVALID_REQUEST;
 }
 
@@ -195,7 +195,7 @@ static const char *text_right(const char *name, struct slice value)
 }
 
 enum error_code resource_config_check(int8_t kind, struct slice name, struct slice value,
-                                      char reason[200])
+                                      struct reason *reason)
 {
     if (kind != RESOURCE_GROUP && kind != RESOURCE_CLIENT_METRICS)
         return ERR_NONE;
@@ -203,11 +203,10 @@ enum error_code resource_config_check(int8_t kind, struct slice name, struct sli
     if (config == nullptr)
         return unknown_name(kind, name, reason);
     const char *right = text_right(config->name, value);
-    if (right != nullptr) {
-        snprintf(reason, 200, "Invalid value %.*s for configuration %s: %s",
-                 (int)MIN(value.size, 40), (const char *)value.data, config->name, right);
-        return ERR_INVALID_CONFIG;
-    }
+    if (right != nullptr)
+        return reason_refuse(
+            reason, ERR_INVALID_CONFIG, "Invalid value %.*s for configuration %s: %s",
+            (int)MIN(value.size, 40), (const char *)value.data, config->name, right);
     enum error_code err = topic_config_check(config, value, reason);
     /* A number outside of its limits is an invalid request here. */
     return err != ERR_NONE && kind == RESOURCE_CLIENT_METRICS && is_number(value)
@@ -245,9 +244,9 @@ int64_t group_config_number(const struct image *img, struct slice group, const c
     CHECK(config != nullptr);
     struct topic_config_layer layers[TOPIC_CONFIG_LAYERS_MAX];
     int count = resource_config_layers(img, RESOURCE_GROUP, group, config, node, layers);
-    char reason[200];
+    struct reason reason;
     int i = 0;
-    while (i < count - 1 && topic_config_check(config, layers[i].value, reason) != ERR_NONE)
+    while (i < count - 1 && topic_config_check(config, layers[i].value, &reason) != ERR_NONE)
         i++;
     struct slice value = layers[i].value;
     if (config->type == CONFIG_BOOLEAN)

@@ -6,6 +6,7 @@
 
 #include "coord/image/image_resources.h"
 #include "coord/image/topic_config.h"
+#include "proto/reason.h"
 
 extern const struct topic_config group_configs[]; /* sorted by name */
 extern const int group_configs_count;
@@ -19,7 +20,7 @@ const struct topic_config *resource_config_find(int8_t kind, struct slice name);
  * unknown or a number is outside of its limits. A kind without a table accepts any setting.
  * broker/core/config/client_match.h checks "match". */
 enum error_code resource_config_check(int8_t kind, struct slice name, struct slice value,
-                                      char reason[200]);
+                                      struct reason *reason);
 
 /* All layers that give a value, as in topic_config_layers(). The resource's own value comes
  * first. */

@@ -194,50 +194,49 @@ static void describe_range(const struct topic_config *config, char *out, size_t 
 }
 
 enum error_code topic_config_check(const struct topic_config *config, struct slice value,
-                                   char reason[200])
+                                   struct reason *reason)
 {
     if (!slice_is_null(value) && topic_config_allows(config, value))
         return ERR_NONE;
     char range[100];
     describe_range(config, range, sizeof(range));
     if (slice_is_null(value))
-        snprintf(reason, 200, "Null value not supported for %s; it has to be %s", config->name,
-                 range);
-    else
-        snprintf(reason, 200, "Invalid value %.*s for configuration %s: it has to be %s",
-                 (int)MIN(value.size, 40), (const char *)value.data, config->name, range);
-    return ERR_INVALID_CONFIG;
+        return reason_refuse(reason, ERR_INVALID_CONFIG,
+                             "Null value not supported for %s; it has to be %s", config->name,
+                             range);
+    return reason_refuse(reason, ERR_INVALID_CONFIG,
+                         "Invalid value %.*s for configuration %s: it has to be %s",
+                         (int)MIN(value.size, 40), (const char *)value.data, config->name, range);
 }
 
-enum error_code topic_config_check_named(struct slice name, struct slice value, char reason[200])
+enum error_code topic_config_check_named(struct slice name, struct slice value,
+                                         struct reason *reason)
 {
     const struct topic_config *config = topic_config_find(name);
     if (config != nullptr)
         return topic_config_check(config, value, reason);
-    snprintf(reason, 200, "Unknown topic config name: %.*s", (int)MIN(name.size, 100),
-             (const char *)name.data);
-    return ERR_INVALID_CONFIG;
+    return reason_refuse(reason, ERR_INVALID_CONFIG, "Unknown topic config name: %.*s",
+                         (int)MIN(name.size, 100), (const char *)name.data);
 }
 
-enum error_code server_config_check_named(struct slice name, struct slice value, char reason[200])
+enum error_code server_config_check_named(struct slice name, struct slice value,
+                                          struct reason *reason)
 {
     int64_t unit;
     const struct topic_config *config = topic_config_find_server(name, &unit);
     int64_t number;
-    if (slice_is_null(value)) {
-        snprintf(reason, 200, "Null value not supported for %.*s", (int)MIN(name.size, 100),
-                 (const char *)name.data);
-        return ERR_INVALID_CONFIG;
-    }
+    if (slice_is_null(value))
+        return reason_refuse(reason, ERR_INVALID_CONFIG, "Null value not supported for %.*s",
+                             (int)MIN(name.size, 100), (const char *)name.data);
     if (config == nullptr)
         return ERR_NONE;
     if (unit == 1)
         return topic_config_check(config, value, reason);
     if (parse_number(value, &number) && number >= -1 && number <= INT64_MAX / unit)
         return ERR_NONE;
-    snprintf(reason, 200, "Invalid value %.*s for configuration %.*s", (int)MIN(value.size, 40),
-             (const char *)value.data, (int)MIN(name.size, 100), (const char *)name.data);
-    return ERR_INVALID_CONFIG;
+    return reason_refuse(reason, ERR_INVALID_CONFIG, "Invalid value %.*s for configuration %.*s",
+                         (int)MIN(value.size, 40), (const char *)value.data,
+                         (int)MIN(name.size, 100), (const char *)name.data);
 }
 
 /* Converts the value to milliseconds if the layer has another unit. */

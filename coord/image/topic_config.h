@@ -10,6 +10,7 @@
 
 #include "coord/image/image.h"
 #include "proto/base/check.h"
+#include "proto/reason.h"
 
 /* Numbers as in DescribeConfigs. */
 enum config_type {
@@ -73,12 +74,14 @@ bool topic_config_allows(const struct topic_config *config, struct slice value);
 bool topic_config_is_true(struct slice value);
 /* ERR_INVALID_CONFIG with a sentence in reason. A null value is refused. */
 enum error_code topic_config_check(const struct topic_config *config, struct slice value,
-                                   char reason[200]);
+                                   struct reason *reason);
 /* The same, by the setting's name. */
-enum error_code topic_config_check_named(struct slice name, struct slice value, char reason[200]);
+enum error_code topic_config_check_named(struct slice name, struct slice value,
+                                         struct reason *reason);
 /* Checks a cluster-wide broker setting. Only settings that topics inherit are checked; any other is
  * accepted. */
-enum error_code server_config_check_named(struct slice name, struct slice value, char reason[200]);
+enum error_code server_config_check_named(struct slice name, struct slice value,
+                                          struct reason *reason);
 
 /* The node whose own settings count, too. */
 struct config_node {

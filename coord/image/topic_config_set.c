@@ -25,16 +25,15 @@ static void text_of(const struct image_config *configs, int count, const char *n
 }
 
 enum error_code topic_config_check_set(const struct image_config *configs, int count,
-                                       char reason[200])
+                                       struct reason *reason)
 {
     char least[32], most[32];
     text_of(configs, count, LAG_MIN, least);
     text_of(configs, count, LAG_MAX, most);
     if (least[0] != '\0' && most[0] != '\0' &&
-        strtoll(least, nullptr, 10) > strtoll(most, nullptr, 10)) {
-        snprintf(reason, 200, LAG_MIN " (%s) is larger than " LAG_MAX " (%s)", least, most);
-        return ERR_INVALID_CONFIG;
-    }
+        strtoll(least, nullptr, 10) > strtoll(most, nullptr, 10))
+        return reason_refuse(reason, ERR_INVALID_CONFIG,
+                             LAG_MIN " (%s) is larger than " LAG_MAX " (%s)", least, most);
     return ERR_NONE;
 }
 

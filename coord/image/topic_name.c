@@ -37,44 +37,38 @@ static bool character_allowed(uint8_t c)
            c == '_' || c == '-';
 }
 
-static enum error_code check_form(struct slice name, char reason[200])
+static enum error_code check_form(struct slice name, struct reason *reason)
 {
-    if (name.size == 0) {
-        snprintf(reason, 200, "Topic name is invalid: it is empty");
-        return ERR_INVALID_TOPIC_EXCEPTION;
-    }
-    if (slice_equals_text(name, ".") || slice_equals_text(name, "..")) {
-        snprintf(reason, 200, "Topic name is invalid: it cannot be \".\" or \"..\"");
-        return ERR_INVALID_TOPIC_EXCEPTION;
-    }
-    if (name.size > TOPIC_NAME_SIZE_MAX) {
-        snprintf(reason, 200, "Topic name is invalid: it is longer than %d characters",
-                 TOPIC_NAME_SIZE_MAX);
-        return ERR_INVALID_TOPIC_EXCEPTION;
-    }
+    if (name.size == 0)
+        return reason_refuse(reason, ERR_INVALID_TOPIC_EXCEPTION,
+                             "Topic name is invalid: it is empty");
+    if (slice_equals_text(name, ".") || slice_equals_text(name, ".."))
+        return reason_refuse(reason, ERR_INVALID_TOPIC_EXCEPTION,
+                             "Topic name is invalid: it cannot be \".\" or \"..\"");
+    if (name.size > TOPIC_NAME_SIZE_MAX)
+        return reason_refuse(reason, ERR_INVALID_TOPIC_EXCEPTION,
+                             "Topic name is invalid: it is longer than %d characters",
+                             TOPIC_NAME_SIZE_MAX);
     FOR_EACH (c, name.data, name.size) {
-        if (!character_allowed(*c)) {
-            snprintf(reason, 200,
-                     "Topic name is invalid: it may have letters, digits, '.', '_' "
-                     "and '-' only");
-            return ERR_INVALID_TOPIC_EXCEPTION;
-        }
+        if (!character_allowed(*c))
+            return reason_refuse(reason, ERR_INVALID_TOPIC_EXCEPTION,
+                                 "Topic name is invalid: it may have letters, digits, '.', '_' "
+                                 "and '-' only");
     }
     return ERR_NONE;
 }
 
 bool topic_name_valid(struct slice name)
 {
-    char reason[200];
-    return check_form(name, reason) == ERR_NONE;
+    struct reason reason;
+    return check_form(name, &reason) == ERR_NONE;
 }
 
-enum error_code topic_name_check(struct slice name, char reason[200])
+enum error_code topic_name_check(struct slice name, struct reason *reason)
 {
-    if (slice_equals_text(name, "__cluster_metadata")) {
-        snprintf(reason, 200, "Creation of internal topic __cluster_metadata is prohibited");
-        return ERR_INVALID_REQUEST;
-    }
+    if (slice_equals_text(name, "__cluster_metadata"))
+        return reason_refuse(reason, ERR_INVALID_REQUEST,
+                             "Creation of internal topic __cluster_metadata is prohibited");
     return check_form(name, reason);
 }
 

@@ -3,6 +3,7 @@
 
 #include "coord/image/image.h"
 #include "proto/base/check.h"
+#include "proto/reason.h"
 
 constexpr int TOPIC_NAME_SIZE_MAX = 249;
 
@@ -31,7 +32,7 @@ bool topic_name_valid(struct slice name);
 /* A name has 1 to 249 letters, digits, '.', '_' and '-', and is neither "." nor "..".
  * ERR_INVALID_TOPIC_EXCEPTION with a sentence in reason; ERR_INVALID_REQUEST for
  * __cluster_metadata. */
-enum error_code topic_name_check(struct slice name, char reason[200]);
+enum error_code topic_name_check(struct slice name, struct reason *reason);
 
 /* Returns an existing topic whose name differs only in '.' instead of '_', or NULL. Two such topics
  * would have the same metric names. */

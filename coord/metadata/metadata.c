@@ -61,15 +61,6 @@ void apply_answer_int64(struct apply *a, int64_t value)
     a->value = slice_of(bytes, 8);
 }
 
-enum error_code apply_refuse(char reason[REASON_SIZE], enum error_code code, const char *fmt, ...)
-{
-    va_list args;
-    va_start(args, fmt);
-    vsnprintf(reason, REASON_SIZE, fmt, args);
-    va_end(args);
-    return code;
-}
-
 /* Entries */
 
 static struct command_result apply_command(struct apply *a, struct slice bytes)
@@ -77,7 +68,7 @@ static struct command_result apply_command(struct apply *a, struct slice bytes)
     struct command c;
     CHECK(command_decode(bytes, a->arena, &c) == 0);
     a->value = SLICE_NULL;
-    a->reason[0] = '\0';
+    a->reason.text[0] = '\0';
     struct command_result result = {.error_code = ERR_NONE};
     size_t first_change = a->changes->list.count;
     switch (c.kind) {
@@ -90,8 +81,8 @@ static struct command_result apply_command(struct apply *a, struct slice bytes)
     }
     handovers_follow(a, first_change);
     result.value = a->value;
-    if (result.error_code != ERR_NONE && a->reason[0] != '\0')
-        result.value = arena_text(a->arena, a->reason);
+    if (result.error_code != ERR_NONE && a->reason.text[0] != '\0')
+        result.value = arena_text(a->arena, a->reason.text);
     return result;
 }
 

@@ -15,6 +15,7 @@
 #include "coord/metadata/command.h"
 #include "proto/base/arena.h"
 #include "proto/base/vec.h"
+#include "proto/reason.h"
 
 struct metadata;
 
@@ -138,25 +139,27 @@ int metadata_new_partition_factor(const struct image *img, const struct image_to
 /* What CREATE_TOPIC would answer, without creating the topic. Used for validate_only and to refuse
  * requests early. */
 enum error_code metadata_check_create_topic(const struct image *img, const struct create_topic *c,
-                                            char reason[200]);
+                                            struct reason *reason);
 /* The same for CREATE_PARTITIONS. */
 enum error_code metadata_check_create_partitions(const struct image *img,
                                                  const struct create_partitions *c,
-                                                 char reason[200]);
+                                                 struct reason *reason);
 /* The same for settings. c->topic is null for cluster-wide settings. */
 enum error_code metadata_check_alter_configs(const struct image *img, const struct alter_configs *c,
-                                             char reason[200]);
+                                             struct reason *reason);
 /* The settings of c->topic after a change that this check has allowed; for configs_free(). */
 struct image_config *metadata_altered_configs(const struct image *img,
                                               const struct alter_configs *c, int *count);
 enum error_code metadata_check_alter_resource(const struct image *img,
-                                              const struct alter_resource *c, char reason[200]);
+                                              const struct alter_resource *c,
+                                              struct reason *reason);
 enum error_code metadata_check_alter_reassignment(const struct image *img,
                                                   const struct alter_reassignment *c,
-                                                  char reason[200]);
+                                                  struct reason *reason);
 
 /* Whether the topic's settings allow that it is deleted. */
 enum error_code metadata_check_delete_topic(const struct image *img,
-                                            const struct image_topic *topic, char reason[200]);
+                                            const struct image_topic *topic, struct reason *reason);
 enum error_code metadata_check_undelete_topic(const struct image *img,
-                                              const struct undelete_topic *c, char reason[200]);
+                                              const struct undelete_topic *c,
+                                              struct reason *reason);

@@ -20,12 +20,13 @@ static enum error_code check_users(struct apply *a, const struct alter_users *c)
     FOR_EACH (user, c->users, c->users_count) {
         bool there = has_credential(a->m->img, user), removed = user->credential.iterations == 0;
         if (removed && !there)
-            return apply_refuse(a->reason, ERR_RESOURCE_NOT_FOUND,
-                                "The user has no such credential to delete");
+            return reason_refuse(&a->reason, ERR_RESOURCE_NOT_FOUND,
+                                 "The user has no such credential to delete");
         count += !removed && !there;
     }
     if (count > USERS_MAX)
-        return apply_refuse(a->reason, ERR_POLICY_VIOLATION, "More than %d credentials", USERS_MAX);
+        return reason_refuse(&a->reason, ERR_POLICY_VIOLATION, "More than %d credentials",
+                             USERS_MAX);
     return ERR_NONE;
 }
 
@@ -64,7 +65,7 @@ enum error_code apply_create_acls(struct apply *a, const struct change_acls *c)
     (void)image_acls(a->m->img, &count);
     struct change_acls new = those_that_are(a, c, false);
     if (count + new.acls_count > ACLS_MAX)
-        return apply_refuse(a->reason, ERR_POLICY_VIOLATION, "More than %d ACLs", ACLS_MAX);
+        return reason_refuse(&a->reason, ERR_POLICY_VIOLATION, "More than %d ACLs", ACLS_MAX);
     apply_put_rows(a, TABLE_acls, new.acls, (size_t)new.acls_count);
     return ERR_NONE;
 }
@@ -112,9 +113,9 @@ enum error_code apply_create_token(struct apply *a, const struct create_token *c
             of_user += slice_equal(token->requester, c->token.requester);
     }
     if (count - forgotten >= TOKENS_MAX || of_user >= TOKENS_OF_USER_MAX)
-        return apply_refuse(a->reason, ERR_POLICY_VIOLATION,
-                            "More than %d tokens, or %d of one user", TOKENS_MAX,
-                            TOKENS_OF_USER_MAX);
+        return reason_refuse(&a->reason, ERR_POLICY_VIOLATION,
+                             "More than %d tokens, or %d of one user", TOKENS_MAX,
+                             TOKENS_OF_USER_MAX);
     if (forgotten > 0)
         tokens_forget(a, forgotten, c->token.issue_ms);
     apply_put_rows(a, TABLE_delegation_tokens, &c->token, 1);

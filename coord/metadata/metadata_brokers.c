@@ -52,28 +52,28 @@ static enum error_code check_registration(struct apply *a, const struct register
 {
     if (c->node_id < 0 || uuid_is_zero(c->incarnation) || c->endpoints_count <= 0 ||
         c->endpoints_count > ENDPOINTS_MAX)
-        return apply_refuse(a->reason, ERR_INVALID_REQUEST,
-                            "A broker registers with its id and 1 to %d "
-                            "listeners",
-                            ENDPOINTS_MAX);
+        return reason_refuse(&a->reason, ERR_INVALID_REQUEST,
+                             "A broker registers with its id and 1 to %d "
+                             "listeners",
+                             ENDPOINTS_MAX);
     FOR_EACH (endpoint, c->endpoints, c->endpoints_count) {
         if (endpoint->host.size == 0 || endpoint->port < 1 || endpoint->port > 65535)
-            return apply_refuse(a->reason, ERR_INVALID_REQUEST, "A listener has no host or port");
+            return reason_refuse(&a->reason, ERR_INVALID_REQUEST, "A listener has no host or port");
     }
     if (MAX(c->level, LEVEL_FIRST) < level_of(a->m->img))
-        return apply_refuse(a->reason, ERR_UNSUPPORTED_VERSION,
-                            "Broker %d runs a version that is too old for the cluster's metadata",
-                            c->node_id);
+        return reason_refuse(&a->reason, ERR_UNSUPPORTED_VERSION,
+                             "Broker %d runs a version that is too old for the cluster's metadata",
+                             c->node_id);
     if (old == nullptr && drain_is_wanted(a->m->img, c->node_id))
-        return apply_refuse(a->reason, ERR_BROKER_ID_NOT_REGISTERED,
-                            "Broker %d was drained: it cannot register until the drain is canceled",
-                            c->node_id);
+        return reason_refuse(
+            &a->reason, ERR_BROKER_ID_NOT_REGISTERED,
+            "Broker %d was drained: it cannot register until the drain is canceled", c->node_id);
     if (old != nullptr && !old->fenced)
-        return apply_refuse(a->reason, ERR_DUPLICATE_BROKER_REGISTRATION,
-                            "Another process with node id %d is alive", c->node_id);
+        return reason_refuse(&a->reason, ERR_DUPLICATE_BROKER_REGISTRATION,
+                             "Another process with node id %d is alive", c->node_id);
     if (old != nullptr && level_of(a->m->img) >= LEVEL_FORMER_EPOCH && c->former_epoch < old->epoch)
-        return apply_refuse(a->reason, ERR_STALE_BROKER_EPOCH,
-                            "Broker %d has a newer registration than this process", c->node_id);
+        return reason_refuse(&a->reason, ERR_STALE_BROKER_EPOCH,
+                             "Broker %d has a newer registration than this process", c->node_id);
     return ERR_NONE;
 }
 
@@ -114,11 +114,11 @@ static enum error_code check_change(struct apply *a, const struct broker_change 
 {
     const struct image_broker *b = image_find_broker(a->m->img, c->node_id);
     if (b == nullptr)
-        return apply_refuse(a->reason, ERR_BROKER_ID_NOT_REGISTERED, "Broker %d is not registered",
-                            c->node_id);
+        return reason_refuse(&a->reason, ERR_BROKER_ID_NOT_REGISTERED,
+                             "Broker %d is not registered", c->node_id);
     if (c->broker_epoch != -1 && c->broker_epoch != b->epoch)
-        return apply_refuse(a->reason, ERR_STALE_BROKER_EPOCH, "Broker %d has epoch %lld",
-                            c->node_id, (long long)b->epoch);
+        return reason_refuse(&a->reason, ERR_STALE_BROKER_EPOCH, "Broker %d has epoch %lld",
+                             c->node_id, (long long)b->epoch);
     return ERR_NONE;
 }
 
@@ -176,8 +176,8 @@ enum error_code apply_unfence_broker(struct apply *a, const struct broker_change
 {
     const struct image_broker *b = image_find_broker(a->m->img, c->node_id);
     if (b != nullptr && b->shutting_down)
-        return apply_refuse(a->reason, ERR_INVALID_REQUEST, "Broker %d is shutting down",
-                            c->node_id);
+        return reason_refuse(&a->reason, ERR_INVALID_REQUEST, "Broker %d is shutting down",
+                             c->node_id);
     return set_state(a, c, false, false);
 }
 
@@ -193,7 +193,7 @@ enum error_code apply_demote_broker(struct apply *a, const struct demote_broker 
     if (err != ERR_NONE)
         return err;
     if (!demotion_is_valid(&c->demotion))
-        return apply_refuse(a->reason, ERR_INVALID_REQUEST, "The demotion is malformed");
+        return reason_refuse(&a->reason, ERR_INVALID_REQUEST, "The demotion is malformed");
     struct image_demotion *d = &image_edit_broker(apply_image(a), c->broker.node_id)->demotion;
     slice_free(d->cause);
     slice_free(d->partitions);

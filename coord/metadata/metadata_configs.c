@@ -121,12 +121,12 @@ static void combine(const struct image *img, struct settings *s, const struct co
 
 static enum error_code operate(const struct image *img, struct settings *s,
                                const struct command_config_op *op, const struct wish *w,
-                               char reason[REASON_SIZE])
+                               struct reason *reason)
 {
     enum scope scope = w->scope;
     if (op->name.size == 0 || op->name.size > CONFIG_NAME_MAX || op->value.size > CONFIG_VALUE_MAX)
-        return apply_refuse(reason, ERR_INVALID_CONFIG,
-                            "Name or value of a configuration is too long");
+        return reason_refuse(reason, ERR_INVALID_CONFIG,
+                             "Name or value of a configuration is too long");
     if (!w->checked && scope == SCOPE_TOPIC && topic_config_find(op->name) == nullptr &&
         op->operation != CONFIG_DELETE)
         return topic_config_check_named(op->name, op->value, reason);
@@ -137,16 +137,16 @@ static enum error_code operate(const struct image *img, struct settings *s,
     case CONFIG_APPEND:
     case CONFIG_SUBTRACT:
         if (!w->checked && !is_list(op->name, scope))
-            return apply_refuse(reason, ERR_INVALID_CONFIG,
-                                "Can't append to or subtract from key %.*s: it is not a list",
-                                (int)op->name.size, (const char *)op->name.data);
+            return reason_refuse(reason, ERR_INVALID_CONFIG,
+                                 "Can't append to or subtract from key %.*s: it is not a list",
+                                 (int)op->name.size, (const char *)op->name.data);
         if (slice_is_null(op->value))
             break;
         combine(img, s, op, scope);
         if (!w->checked && op->operation == CONFIG_APPEND &&
             configs_find(s->configs, s->count, op->name).size > CONFIG_VALUE_MAX)
-            return apply_refuse(reason, ERR_INVALID_CONFIG, "A list may have at most %d bytes",
-                                CONFIG_VALUE_MAX);
+            return reason_refuse(reason, ERR_INVALID_CONFIG, "A list may have at most %d bytes",
+                                 CONFIG_VALUE_MAX);
         return ERR_NONE;
     case CONFIG_SET:
         if (slice_is_null(op->value))
@@ -154,25 +154,25 @@ static enum error_code operate(const struct image *img, struct settings *s,
         configs_put(&s->configs, &s->count, op->name, op->value);
         return ERR_NONE;
     default:
-        return apply_refuse(reason, ERR_INVALID_REQUEST, "Unknown operation %d", op->operation);
+        return reason_refuse(reason, ERR_INVALID_REQUEST, "Unknown operation %d", op->operation);
     }
-    return apply_refuse(reason, ERR_INVALID_CONFIG, "Null value not supported for %.*s",
-                        (int)MIN(op->name.size, (size_t)150), (const char *)op->name.data);
+    return reason_refuse(reason, ERR_INVALID_CONFIG, "Null value not supported for %.*s",
+                         (int)MIN(op->name.size, (size_t)150), (const char *)op->name.data);
 }
 
-static enum error_code check_names(const struct wish *w, char reason[REASON_SIZE])
+static enum error_code check_names(const struct wish *w, struct reason *reason)
 {
     for (int32_t i = 0; i < w->ops_count; i++) {
         for (int32_t j = 0; j < i; j++) {
             if (slice_equal(w->ops[i].name, w->ops[j].name))
-                return apply_refuse(reason, ERR_INVALID_REQUEST, "A configuration is named twice");
+                return reason_refuse(reason, ERR_INVALID_REQUEST, "A configuration is named twice");
         }
     }
     return ERR_NONE;
 }
 
 static enum error_code check_value(const struct wish *w, const struct image_config *config,
-                                   char reason[REASON_SIZE])
+                                   struct reason *reason)
 {
     switch (w->scope) {
     case SCOPE_TOPIC:
@@ -188,7 +188,7 @@ static enum error_code check_value(const struct wish *w, const struct image_conf
 /* Looks at settings together if the change names one of them. Older topics may have what is refused
  * today, and their other settings can still be changed. */
 static enum error_code check_set(const struct wish *w, const struct settings *s,
-                                 char reason[REASON_SIZE])
+                                 struct reason *reason)
 {
     for (int32_t i = 0; w->scope == SCOPE_TOPIC && i < w->ops_count; i++) {
         if (topic_config_in_set(w->ops[i].name))
@@ -199,11 +199,11 @@ static enum error_code check_set(const struct wish *w, const struct settings *s,
 
 /* Applies the change to s, which holds the current settings. Frees s on an error. */
 static enum error_code prepare(const struct image *img, const struct wish *w, struct settings *s,
-                               char reason[REASON_SIZE])
+                               struct reason *reason)
 {
     enum error_code err = w->ops_count > RESOURCE_SETTINGS_MAX
-                              ? apply_refuse(reason, ERR_INVALID_REQUEST,
-                                             "More than %d configurations", RESOURCE_SETTINGS_MAX)
+                              ? reason_refuse(reason, ERR_INVALID_REQUEST,
+                                              "More than %d configurations", RESOURCE_SETTINGS_MAX)
                               : check_names(w, reason);
     for (int32_t i = 0; err == ERR_NONE && i < w->ops_count; i++)
         err = operate(img, s, &w->ops[i], w, reason);
@@ -232,11 +232,11 @@ static struct settings settings_now(const struct image *img, const struct alter_
 }
 
 static enum error_code check(const struct image *img, const struct alter_configs *c, bool checked,
-                             struct settings *s, char reason[REASON_SIZE])
+                             struct settings *s, struct reason *reason)
 {
     *s = (struct settings){0};
     if (!slice_is_null(c->topic) && image_find_topic(img, c->topic) == nullptr)
-        return apply_refuse(reason, ERR_UNKNOWN_TOPIC_OR_PARTITION, "No such topic");
+        return reason_refuse(reason, ERR_UNKNOWN_TOPIC_OR_PARTITION, "No such topic");
     *s = settings_now(img, c);
     struct wish wish = {slice_is_null(c->topic) ? SCOPE_SERVER : SCOPE_TOPIC, 0, checked, c->ops,
                         c->ops_count};
@@ -244,7 +244,7 @@ static enum error_code check(const struct image *img, const struct alter_configs
 }
 
 enum error_code metadata_check_alter_configs(const struct image *img, const struct alter_configs *c,
-                                             char reason[200])
+                                             struct reason *reason)
 {
     struct settings s;
     enum error_code err = check(img, c, false, &s, reason);
@@ -256,8 +256,8 @@ struct image_config *metadata_altered_configs(const struct image *img,
                                               const struct alter_configs *c, int *count)
 {
     struct settings s;
-    char reason[REASON_SIZE];
-    CHECK(check(img, c, true, &s, reason) == ERR_NONE);
+    struct reason reason;
+    CHECK(check(img, c, true, &s, &reason) == ERR_NONE);
     *count = s.count;
     return s.configs;
 }
@@ -265,7 +265,7 @@ struct image_config *metadata_altered_configs(const struct image *img,
 enum error_code apply_alter_configs(struct apply *a, const struct alter_configs *c)
 {
     struct settings s;
-    enum error_code err = check(a->m->img, c, true, &s, a->reason);
+    enum error_code err = check(a->m->img, c, true, &s, &a->reason);
     if (err != ERR_NONE)
         return err;
     struct image *img = apply_image(a);
@@ -293,18 +293,18 @@ enum error_code apply_alter_configs(struct apply *a, const struct alter_configs 
 }
 
 static enum error_code check_resource(const struct image *img, const struct alter_resource *c,
-                                      bool checked, struct settings *s, char reason[REASON_SIZE])
+                                      bool checked, struct settings *s, struct reason *reason)
 {
     *s = (struct settings){0};
     const struct image_resource *r = image_find_resource(img, c->kind, c->name);
     if (c->name.size == 0 || c->name.size > RESOURCE_NAME_MAX)
-        return apply_refuse(reason, ERR_INVALID_REQUEST,
-                            "A resource's name must have 1 to %d bytes", RESOURCE_NAME_MAX);
+        return reason_refuse(reason, ERR_INVALID_REQUEST,
+                             "A resource's name must have 1 to %d bytes", RESOURCE_NAME_MAX);
     if (r == nullptr && c->kind == RESOURCE_MIRROR)
-        return apply_refuse(reason, ERR_RESOURCE_NOT_FOUND, "There is no such mirror");
+        return reason_refuse(reason, ERR_RESOURCE_NOT_FOUND, "There is no such mirror");
     if (r == nullptr && img->resources != nullptr && img->resources->count >= RESOURCES_MAX)
-        return apply_refuse(reason, ERR_POLICY_VIOLATION, "More than %d resources have settings",
-                            RESOURCES_MAX);
+        return reason_refuse(reason, ERR_POLICY_VIOLATION, "More than %d resources have settings",
+                             RESOURCES_MAX);
     if (r != nullptr && !c->replace_all)
         *s = (struct settings){configs_copy(r->configs, r->configs_count), r->configs_count};
     struct wish wish = {c->kind == RESOURCE_BROKER ? SCOPE_SERVER : SCOPE_OTHER, c->kind, checked,
@@ -317,7 +317,7 @@ static enum error_code check_resource(const struct image *img, const struct alte
 }
 
 enum error_code metadata_check_alter_resource(const struct image *img,
-                                              const struct alter_resource *c, char reason[200])
+                                              const struct alter_resource *c, struct reason *reason)
 {
     struct settings s;
     enum error_code err = check_resource(img, c, false, &s, reason);
@@ -328,7 +328,7 @@ enum error_code metadata_check_alter_resource(const struct image *img,
 enum error_code apply_alter_resource(struct apply *a, const struct alter_resource *c)
 {
     struct settings s;
-    enum error_code err = check_resource(a->m->img, c, true, &s, a->reason);
+    enum error_code err = check_resource(a->m->img, c, true, &s, &a->reason);
     if (err != ERR_NONE) {
         configs_free(s.configs, s.count);
         return err;

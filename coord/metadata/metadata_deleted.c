@@ -116,7 +116,7 @@ static bool is_kept(const struct image *img, struct uuid id, int64_t deleted_ind
 enum error_code apply_purge_topic(struct apply *a, const struct purge_topic *c)
 {
     if (!is_kept(a->m->img, c->topic_id, c->deleted_index))
-        return apply_refuse(a->reason, ERR_UNKNOWN_TOPIC_ID, NOT_KEPT);
+        return reason_refuse(&a->reason, ERR_UNKNOWN_TOPIC_ID, NOT_KEPT);
     apply_changed(a, (struct change){.kind = CHANGE_OFFSETS_KEPT, .topic_id = c->topic_id});
     deleted_purge(a, c->topic_id);
     return ERR_NONE;
@@ -125,25 +125,25 @@ enum error_code apply_purge_topic(struct apply *a, const struct purge_topic *c)
 /* --- Coming back --- */
 
 enum error_code metadata_check_undelete_topic(const struct image *img,
-                                              const struct undelete_topic *c, char reason[200])
+                                              const struct undelete_topic *c, struct reason *reason)
 {
     if (!is_kept(img, c->topic_id, c->deleted_index))
-        return apply_refuse(reason, ERR_UNKNOWN_TOPIC_ID, NOT_KEPT);
+        return reason_refuse(reason, ERR_UNKNOWN_TOPIC_ID, NOT_KEPT);
     enum error_code err = topic_name_check(c->name, reason);
     if (err != ERR_NONE)
         return err;
     if (topic_name_is_internal(c->name))
-        return apply_refuse(reason, ERR_INVALID_TOPIC_EXCEPTION,
-                            "This is the name of an internal topic");
+        return reason_refuse(reason, ERR_INVALID_TOPIC_EXCEPTION,
+                             "This is the name of an internal topic");
     const struct image_topic *other = image_find_topic(img, c->name);
     if (other != nullptr && uuid_equal(other->id, c->replaced.topic_id))
         return metadata_check_delete_topic(img, other, reason);
     if (other == nullptr)
         other = topic_name_find_colliding(img, c->name);
     if (other != nullptr)
-        return apply_refuse(reason, ERR_TOPIC_ALREADY_EXISTS,
-                            "Another topic has the name '%.*s' now",
-                            (int)MIN(other->name.size, 150), (const char *)other->name.data);
+        return reason_refuse(reason, ERR_TOPIC_ALREADY_EXISTS,
+                             "Another topic has the name '%.*s' now",
+                             (int)MIN(other->name.size, 150), (const char *)other->name.data);
     return ERR_NONE;
 }
 
@@ -187,7 +187,7 @@ static void topic_put(struct apply *a, const struct image_topic *kept, int64_t r
 enum error_code apply_undelete_topic(struct apply *a, const struct undelete_topic *c)
 {
     struct uuid id = c->topic_id;
-    enum error_code err = metadata_check_undelete_topic(a->m->img, c, a->reason);
+    enum error_code err = metadata_check_undelete_topic(a->m->img, c, &a->reason);
     if (err == ERR_NONE && image_find_topic(a->m->img, c->name) != nullptr)
         err = apply_delete_and_keep(a, &c->replaced);
     if (err != ERR_NONE)

@@ -10,8 +10,8 @@
 enum error_code check_slot(struct apply *a, int32_t slot, int32_t epoch, struct slice group)
 {
     if (slot < 0 || slot >= COORDINATOR_SLOTS || slot != image_slot_of(group))
-        return apply_refuse(a->reason, ERR_INVALID_REQUEST,
-                            "Slot %d does not coordinate this group", slot);
+        return reason_refuse(&a->reason, ERR_INVALID_REQUEST,
+                             "Slot %d does not coordinate this group", slot);
     if (MUTANT(MUTANT_SLOT_EPOCH_IGNORED))
         return ERR_NONE;
     if (a->m->img->slots[slot].epoch != epoch || a->m->img->slots[slot].node_id < 0)
@@ -56,7 +56,7 @@ enum error_code check_offsets(struct apply *a, const struct commit_offsets *c)
 {
     FOR_EACH (row, c->offsets, c->offsets_count) {
         if (row->partition < 0 || (row->offset < 0 && !commits_newest(a)))
-            return apply_refuse(a->reason, ERR_INVALID_REQUEST, "An offset must not be negative");
+            return reason_refuse(&a->reason, ERR_INVALID_REQUEST, "An offset must not be negative");
     }
     return ERR_NONE;
 }

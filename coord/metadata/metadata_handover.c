@@ -24,7 +24,7 @@ enum error_code handover_end(struct apply *a, const struct alter_partition *c)
     struct election e;
     election_init(&e, a->m->img, image_find_topic_by_id(a->m->img, c->topic_id), c->partition);
     if (e.successor < 0 || c->verdict < HANDOVER_READY || c->verdict > HANDOVER_OVERDUE)
-        return apply_refuse(a->reason, ERR_INVALID_REQUEST, "The verdict fits no handover");
+        return reason_refuse(&a->reason, ERR_INVALID_REQUEST, "The verdict fits no handover");
     bool demoted = demotion_hands_over(e.img, e.topic_id, e.index, e.leader, e.successor);
     if (c->verdict != HANDOVER_STALLED || image_leader_moves_away(e.p))
         election_force(&e, e.successor);

@@ -7,8 +7,7 @@
 #include "coord/metadata/placement.h"
 #include "proto/base/buffer.h"
 #include "proto/base/map.h"
-
-constexpr int REASON_SIZE = 200;
+#include "proto/reason.h"
 
 /* The last batch of one process. Several processes of a node are remembered, because a batch of a
  * process that has ended may still arrive late. It may even be the first one of that process. */
@@ -36,8 +35,8 @@ struct apply {
     int64_t index;
     struct arena *arena;
     struct changes *changes;
-    struct slice value;       /* of the result, in the arena */
-    char reason[REASON_SIZE]; /* why the command was refused; "" for no reason */
+    struct slice value;   /* of the result, in the arena */
+    struct reason reason; /* why the command was refused; "" for no reason */
 };
 
 /* Returns the image for changes. Older pointers into the image are invalid afterwards. */
@@ -45,11 +44,6 @@ struct image *apply_image(struct apply *a);
 void apply_changed(struct apply *a, struct change change);
 /* Sets a result that is one number. */
 void apply_answer_int64(struct apply *a, int64_t value);
-
-/* Writes the reason and returns code. A reason from an apply_*() function is stored with the
- * results, so its text is part of the state: see rule 3 in level.h before you change it. */
-enum error_code apply_refuse(char reason[REASON_SIZE], enum error_code code, const char *fmt, ...)
-    PRINTF(3, 4);
 
 #define COMMAND_APPLY(KIND, number, level, name, type)                                             \
     enum error_code apply_##name(struct apply *a, const struct type *c);

@@ -29,8 +29,8 @@ static enum error_code check_mirror(struct apply *a, struct slice name)
 {
     if (image_find_mirror(a->m->img, name) != nullptr)
         return ERR_NONE;
-    return apply_refuse(a->reason, ERR_RESOURCE_NOT_FOUND, "There is no mirror '%.*s'",
-                        NAME_ARG(name));
+    return reason_refuse(&a->reason, ERR_RESOURCE_NOT_FOUND, "There is no mirror '%.*s'",
+                         NAME_ARG(name));
 }
 
 static void text_set(struct slice *to, struct slice text)
@@ -115,17 +115,18 @@ enum error_code apply_create_mirror(struct apply *a, const struct create_mirror 
         if (slice_equals_text(config->name, MIRROR_CLUSTER_ID))
             source_id = config->value;
     if (c->name.size == 0 || c->name.size > MIRROR_NAME_MAX || source_id.size == 0)
-        return apply_refuse(a->reason, ERR_INVALID_REQUEST,
-                            "A mirror needs a name of 1 to %d bytes, and its source's cluster id",
-                            MIRROR_NAME_MAX);
+        return reason_refuse(&a->reason, ERR_INVALID_REQUEST,
+                             "A mirror needs a name of 1 to %d bytes, and its source's cluster id",
+                             MIRROR_NAME_MAX);
     if (slice_equal(source_id, a->m->img->cluster_id))
-        return apply_refuse(a->reason, ERR_INVALID_REQUEST, "The source is this cluster itself");
+        return reason_refuse(&a->reason, ERR_INVALID_REQUEST, "The source is this cluster itself");
     if (image_find_mirror(a->m->img, c->name) != nullptr)
-        return apply_refuse(a->reason, ERR_DUPLICATE_RESOURCE, "Mirror '%.*s' exists already",
-                            NAME_ARG(c->name));
+        return reason_refuse(&a->reason, ERR_DUPLICATE_RESOURCE, "Mirror '%.*s' exists already",
+                             NAME_ARG(c->name));
     (void)image_mirrors(a->m->img, &count);
     if (count >= MIRRORS_MAX)
-        return apply_refuse(a->reason, ERR_POLICY_VIOLATION, "There are %d mirrors already", count);
+        return reason_refuse(&a->reason, ERR_POLICY_VIOLATION, "There are %d mirrors already",
+                             count);
     struct image_config *configs = nullptr;
     count = 0;
     FOR_EACH (config, c->configs, c->configs_count)
@@ -165,9 +166,9 @@ enum error_code apply_delete_mirror(struct apply *a, const struct delete_mirror 
         return err;
     FOR_EACH (topic, a->m->img->topics, a->m->img->topics_count)
         if (!c->stops && is_of(*topic, c->name) && (*topic)->mirror->state != MIRROR_PROMOTED)
-            return apply_refuse(a->reason, ERR_INVALID_REQUEST, "Topic '%.*s' is %s, not promoted",
-                                NAME_ARG((*topic)->name),
-                                mirror_state_name(topic_mirror_state(*topic)));
+            return reason_refuse(&a->reason, ERR_INVALID_REQUEST,
+                                 "Topic '%.*s' is %s, not promoted", NAME_ARG((*topic)->name),
+                                 mirror_state_name(topic_mirror_state(*topic)));
     for (int32_t i = 0; i < a->m->img->topics_count; i++)
         if (is_of(a->m->img->topics[i], c->name))
             topic_leave(a, a->m->img->topics[i]->id, c->time_ms);
@@ -200,8 +201,8 @@ enum error_code apply_mirror_topic(struct apply *a, const struct mirror_topic *c
     if (err != ERR_NONE)
         return err;
     if (c->source_epoch < -1 || c->source_epoch > MIRROR_SOURCE_EPOCH_MAX)
-        return apply_refuse(a->reason, ERR_INVALID_REQUEST,
-                            "The source's leader epoch %d is not valid", c->source_epoch);
+        return reason_refuse(&a->reason, ERR_INVALID_REQUEST,
+                             "The source's leader epoch %d is not valid", c->source_epoch);
     const struct image_topic *old = image_find_topic(a->m->img, c->create.name);
     bool grows = topic_is_mirrored(old) && is_of(old, c->mirror) &&
                  uuid_equal(old->mirror->source_id, c->source_id);
@@ -251,27 +252,27 @@ static enum error_code check_ends(struct apply *a, const struct change_mirrored 
 {
     bool follows = begins_to_follow(topic, c);
     if ((t->ends_count > 0 || follows || c->cuts) && t->ends_count != topic->partitions_count)
-        return apply_refuse(a->reason, ERR_INVALID_REQUEST,
-                            "Topic '%.*s' has %d partitions, not %d", NAME_ARG(topic->name),
-                            topic->partitions_count, MAX(t->ends_count, 0));
+        return reason_refuse(&a->reason, ERR_INVALID_REQUEST,
+                             "Topic '%.*s' has %d partitions, not %d", NAME_ARG(topic->name),
+                             topic->partitions_count, MAX(t->ends_count, 0));
     for (int32_t i = 0; i < topic->partitions_count; i++) {
         const struct command_mirror_end *end = t->ends_count > 0 ? &t->ends[i] : nullptr;
         int32_t epoch = topic->partitions[i].leader_epoch;
         if (c->state == MIRROR_PROMOTED && epoch > INT32_MAX - 10 * MIRROR_EPOCHS_PROMOTED)
-            return apply_refuse(a->reason, ERR_INVALID_REQUEST,
-                                "Topic '%.*s' has no leader epochs left", NAME_ARG(topic->name));
+            return reason_refuse(&a->reason, ERR_INVALID_REQUEST,
+                                 "Topic '%.*s' has no leader epochs left", NAME_ARG(topic->name));
         if (may_cut_objects(a->m->img, c, topic, topic->partitions[i].tier, end))
-            return apply_refuse(a->reason, ERR_INVALID_REQUEST,
-                                "Topic '%.*s' has records in the store, where they cannot be cut",
-                                NAME_ARG(topic->name));
+            return reason_refuse(&a->reason, ERR_INVALID_REQUEST,
+                                 "Topic '%.*s' has records in the store, where they cannot be cut",
+                                 NAME_ARG(topic->name));
         if (end != nullptr && (end->offset < (follows || c->cuts ? 0 : -1) || end->epoch < -1 ||
                                end->commits.size % 8 != 0))
-            return apply_refuse(a->reason, ERR_INVALID_REQUEST, "The end of %.*s-%d is not valid",
-                                NAME_ARG(topic->name), i);
+            return reason_refuse(&a->reason, ERR_INVALID_REQUEST, "The end of %.*s-%d is not valid",
+                                 NAME_ARG(topic->name), i);
         if (follows && (end->own_epoch <= epoch || end->own_epoch > MIRROR_SOURCE_EPOCH_MAX))
-            return apply_refuse(a->reason, ERR_INVALID_REQUEST,
-                                "Both clusters may have used leader epoch %d of %.*s-%d",
-                                end->own_epoch, NAME_ARG(topic->name), i);
+            return reason_refuse(&a->reason, ERR_INVALID_REQUEST,
+                                 "Both clusters may have used leader epoch %d of %.*s-%d",
+                                 end->own_epoch, NAME_ARG(topic->name), i);
     }
     return ERR_NONE;
 }
@@ -281,22 +282,22 @@ static enum error_code check_change(struct apply *a, const struct change_mirrore
 {
     const struct image_topic *topic = image_find_topic_by_id(a->m->img, t->topic_id);
     if (topic == nullptr)
-        return apply_refuse(a->reason, ERR_UNKNOWN_TOPIC_ID, "No topic has this id");
+        return reason_refuse(&a->reason, ERR_UNKNOWN_TOPIC_ID, "No topic has this id");
     enum mirror_state state = topic_mirror_state(topic);
     if (state != MIRROR_NONE && state != MIRROR_PROMOTED && !is_of(topic, c->mirror))
-        return apply_refuse(a->reason, ERR_INVALID_REQUEST,
-                            "Topic '%.*s' belongs to another mirror", NAME_ARG(topic->name));
+        return reason_refuse(&a->reason, ERR_INVALID_REQUEST,
+                             "Topic '%.*s' belongs to another mirror", NAME_ARG(topic->name));
     if ((MIRROR_BIT(state) & c->from & WAYS[c->state]) == 0)
-        return apply_refuse(a->reason, ERR_INVALID_REQUEST, "Topic '%.*s' is %s",
-                            NAME_ARG(topic->name),
-                            state == MIRROR_NONE ? "not mirrored" : mirror_state_name(state));
+        return reason_refuse(&a->reason, ERR_INVALID_REQUEST, "Topic '%.*s' is %s",
+                             NAME_ARG(topic->name),
+                             state == MIRROR_NONE ? "not mirrored" : mirror_state_name(state));
     if (state == MIRROR_CLOSING && c->attempt != 0 && c->attempt != topic->mirror->attempt)
-        return apply_refuse(a->reason, ERR_INVALID_REQUEST, "Topic '%.*s' is in another promotion",
-                            NAME_ARG(topic->name));
+        return reason_refuse(&a->reason, ERR_INVALID_REQUEST,
+                             "Topic '%.*s' is in another promotion", NAME_ARG(topic->name));
     for (const struct command_mirrored *other = c->topics; other < t; other++)
         if (uuid_equal(other->topic_id, t->topic_id))
-            return apply_refuse(a->reason, ERR_INVALID_REQUEST, "Topic '%.*s' is named twice",
-                                NAME_ARG(topic->name));
+            return reason_refuse(&a->reason, ERR_INVALID_REQUEST, "Topic '%.*s' is named twice",
+                                 NAME_ARG(topic->name));
     return check_ends(a, c, topic, t);
 }
 
@@ -367,10 +368,11 @@ enum error_code apply_change_mirrored(struct apply *a, const struct change_mirro
     bool valid =
         c->state > MIRROR_NONE && c->state < MIRROR_STATES && c->reason.size <= MIRROR_REASON_MAX;
     if (!valid && level_of(a->m->img) < LEVEL_MIRROR_REFUSALS)
-        return apply_refuse(a->reason, ERR_INVALID_REQUEST, "The state or its reason is not valid");
+        return reason_refuse(&a->reason, ERR_INVALID_REQUEST,
+                             "The state or its reason is not valid");
     if (!valid)
-        return apply_refuse(
-            a->reason, ERR_INVALID_REQUEST,
+        return reason_refuse(
+            &a->reason, ERR_INVALID_REQUEST,
             "The state is %d (allowed: 1 to %d), and its reason has %zu bytes (at most %d)",
             c->state, MIRROR_STATES - 1, c->reason.size, MIRROR_REASON_MAX);
     /* Topics whose mirror was deleted can still be promoted. */
@@ -409,8 +411,8 @@ enum error_code apply_return_mirrored(struct apply *a, const struct change_mirro
         const struct image_topic *topic = image_find_topic_by_id(a->m->img, t->topic_id);
         if (topic_mirror_state(topic) != MIRROR_SEALED || !is_of(topic, c->mirror) ||
             !topic_can_return(topic))
-            return apply_refuse(a->reason, ERR_INVALID_REQUEST,
-                                "A topic has changed since it was sealed");
+            return reason_refuse(&a->reason, ERR_INVALID_REQUEST,
+                                 "A topic has changed since it was sealed");
     }
     FOR_EACH (t, c->topics, c->topics_count)
         topic_return(a, c, t->topic_id);

@@ -45,8 +45,8 @@ void replicas_return(struct apply *a, int32_t node_id)
 static enum error_code check_broker(struct apply *a, int32_t node_id, int64_t broker_epoch)
 {
     if (image_find_registration(a->m->img, node_id, broker_epoch) == nullptr)
-        return apply_refuse(a->reason, ERR_STALE_BROKER_EPOCH,
-                            "The broker was registered again since");
+        return reason_refuse(&a->reason, ERR_STALE_BROKER_EPOCH,
+                             "The broker was registered again since");
     return ERR_NONE;
 }
 
@@ -84,12 +84,12 @@ enum error_code apply_replica_failed(struct apply *a, const struct replica_faile
         return err;
     const struct image_topic *topic = image_find_topic_by_id(img, c->topic_id);
     if (topic == nullptr)
-        return apply_refuse(a->reason, ERR_UNKNOWN_TOPIC_ID, "No topic has this id");
+        return reason_refuse(&a->reason, ERR_UNKNOWN_TOPIC_ID, "No topic has this id");
     const struct image_partition *p = image_find_partition(topic, c->partition);
     if (p == nullptr)
-        return apply_refuse(a->reason, ERR_UNKNOWN_TOPIC_OR_PARTITION, "No such partition");
+        return reason_refuse(&a->reason, ERR_UNKNOWN_TOPIC_OR_PARTITION, "No such partition");
     if (c->serves && p->isr_count == 1 && p->isr[0] == c->node_id)
-        return apply_refuse(a->reason, ERR_INELIGIBLE_REPLICA, "No other replica is in sync");
+        return reason_refuse(&a->reason, ERR_INELIGIBLE_REPLICA, "No other replica is in sync");
     if (c->serves || level_of(img) < LEVEL_OFFLINE_REPLICAS)
         give_up(a, topic, c);
     /* Otherwise the replica was removed since, or its state is known already. */

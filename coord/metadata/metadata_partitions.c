@@ -95,48 +95,49 @@ void topic_reconsider(struct apply *a, struct uuid topic_id)
 }
 
 static enum error_code check_epochs(const struct image *img, const struct alter_partition *c,
-                                    const struct image_partition *p, char reason[REASON_SIZE])
+                                    const struct image_partition *p, struct reason *reason)
 {
     if (image_find_registration(img, c->node_id, c->broker_epoch) == nullptr)
-        return apply_refuse(reason, ERR_STALE_BROKER_EPOCH, "Another registration is current");
+        return reason_refuse(reason, ERR_STALE_BROKER_EPOCH, "Another registration is current");
     if (c->leader_epoch > p->leader_epoch || c->partition_epoch > p->partition_epoch)
-        return apply_refuse(reason, ERR_NOT_CONTROLLER,
-                            "The proposal has newer epochs than the controller");
+        return reason_refuse(reason, ERR_NOT_CONTROLLER,
+                             "The proposal has newer epochs than the controller");
     if (c->leader_epoch < p->leader_epoch)
-        return apply_refuse(reason, ERR_FENCED_LEADER_EPOCH, "Leader epoch is %d", p->leader_epoch);
+        return reason_refuse(reason, ERR_FENCED_LEADER_EPOCH, "Leader epoch is %d",
+                             p->leader_epoch);
     if (c->node_id != p->leader)
-        return apply_refuse(reason, ERR_INVALID_REQUEST, "Broker %d does not lead", c->node_id);
+        return reason_refuse(reason, ERR_INVALID_REQUEST, "Broker %d does not lead", c->node_id);
     if (c->partition_epoch < p->partition_epoch && !MUTANT(MUTANT_ISR_WITHOUT_CAS))
-        return apply_refuse(reason, ERR_INVALID_UPDATE_VERSION, "Partition epoch is %d",
-                            p->partition_epoch);
+        return reason_refuse(reason, ERR_INVALID_UPDATE_VERSION, "Partition epoch is %d",
+                             p->partition_epoch);
     return ERR_NONE;
 }
 
 static enum error_code check_isr(const struct image *img, const struct alter_partition *c,
                                  const struct image_partition *p, int32_t *isr,
-                                 char reason[REASON_SIZE])
+                                 struct reason *reason)
 {
     if (c->isr_count < 1 || c->isr_count > p->replicas_count)
-        return apply_refuse(reason, ERR_INVALID_REQUEST, "An ISR has 1 to %d members",
-                            p->replicas_count);
+        return reason_refuse(reason, ERR_INVALID_REQUEST, "An ISR has 1 to %d members",
+                             p->replicas_count);
     for (int32_t i = 0; i < c->isr_count; i++) {
         isr[i] = c->isr[i].node_id;
         if (!ids_contain(p->replicas, p->replicas_count, isr[i]) || ids_contain(isr, i, isr[i]))
-            return apply_refuse(reason, ERR_INVALID_REQUEST,
-                                "%d is not a replica, or is named twice", isr[i]);
+            return reason_refuse(reason, ERR_INVALID_REQUEST,
+                                 "%d is not a replica, or is named twice", isr[i]);
     }
     if (!ids_contain(isr, c->isr_count, c->node_id))
-        return apply_refuse(reason, ERR_INVALID_REQUEST, "The leader is missing");
+        return reason_refuse(reason, ERR_INVALID_REQUEST, "The leader is missing");
     FOR_EACH (member, c->isr, c->isr_count) {
         const struct image_broker *b = image_find_broker(img, member->node_id);
         /* A leader that is shutting down stays until another replica can take over (elect.c). */
         bool able = b != nullptr && !b->fenced && (!b->shutting_down || b->node_id == c->node_id);
         if (!able || (member->broker_epoch != -1 && member->broker_epoch != b->epoch))
-            return apply_refuse(reason, ERR_INELIGIBLE_REPLICA, "Broker %d may not join an ISR now",
-                                member->node_id);
+            return reason_refuse(reason, ERR_INELIGIBLE_REPLICA,
+                                 "Broker %d may not join an ISR now", member->node_id);
         if (ids_contain(p->offline, p->offline_count, member->node_id))
-            return apply_refuse(reason, ERR_INELIGIBLE_REPLICA,
-                                "The replica of broker %d is offline", member->node_id);
+            return reason_refuse(reason, ERR_INELIGIBLE_REPLICA,
+                                 "The replica of broker %d is offline", member->node_id);
     }
     return ERR_NONE;
 }
@@ -146,16 +147,16 @@ enum error_code apply_alter_partition(struct apply *a, const struct alter_partit
     const struct image *img = a->m->img;
     const struct image_topic *topic = image_find_topic_by_id(img, c->topic_id);
     if (topic == nullptr)
-        return apply_refuse(a->reason, ERR_UNKNOWN_TOPIC_ID, "No topic has this id");
+        return reason_refuse(&a->reason, ERR_UNKNOWN_TOPIC_ID, "No topic has this id");
     const struct image_partition *p = image_find_partition(topic, c->partition);
     if (p == nullptr)
-        return apply_refuse(a->reason, ERR_UNKNOWN_TOPIC_OR_PARTITION, "No such partition");
+        return reason_refuse(&a->reason, ERR_UNKNOWN_TOPIC_OR_PARTITION, "No such partition");
     int32_t isr[IMAGE_REPLICAS_MAX];
-    enum error_code err = check_epochs(img, c, p, a->reason);
+    enum error_code err = check_epochs(img, c, p, &a->reason);
     if (err == ERR_NONE && c->verdict != 0)
         return handover_end(a, c);
     if (err == ERR_NONE)
-        err = check_isr(img, c, p, isr, a->reason);
+        err = check_isr(img, c, p, isr, &a->reason);
     if (err != ERR_NONE)
         return err;
     struct election e;

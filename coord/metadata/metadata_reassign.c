@@ -43,22 +43,22 @@ static bool moves(const struct image_partition *p)
 }
 
 static enum error_code check_brokers(const struct image *img, const struct alter_reassignment *c,
-                                     char reason[REASON_SIZE])
+                                     struct reason *reason)
 {
     if (c->replicas_count == 0)
-        return apply_refuse(reason, ERR_INVALID_REPLICA_ASSIGNMENT,
-                            "The manual partition assignment includes an empty replica list.");
+        return reason_refuse(reason, ERR_INVALID_REPLICA_ASSIGNMENT,
+                             "The manual partition assignment includes an empty replica list.");
     if (c->replicas_count > IMAGE_REPLICAS_MAX)
-        return apply_refuse(reason, ERR_INVALID_REPLICA_ASSIGNMENT,
-                            "A partition has at most %d replicas", IMAGE_REPLICAS_MAX);
+        return reason_refuse(reason, ERR_INVALID_REPLICA_ASSIGNMENT,
+                             "A partition has at most %d replicas", IMAGE_REPLICAS_MAX);
     for (int32_t i = 0; i < c->replicas_count; i++) {
         int32_t id = c->replicas[i];
         if (ids_contain(c->replicas, i, id))
-            return apply_refuse(
+            return reason_refuse(
                 reason, ERR_INVALID_REPLICA_ASSIGNMENT,
                 "The manual partition assignment includes the broker %d more than once.", id);
         if (image_find_broker(img, id) == nullptr)
-            return apply_refuse(
+            return reason_refuse(
                 reason, ERR_INVALID_REPLICA_ASSIGNMENT,
                 "The manual partition assignment includes broker %d, but no such broker "
                 "is registered.",
@@ -68,17 +68,17 @@ static enum error_code check_brokers(const struct image *img, const struct alter
 }
 
 static enum error_code check_factor(const struct image_partition *p,
-                                    const struct alter_reassignment *c, char reason[REASON_SIZE])
+                                    const struct alter_reassignment *c, struct reason *reason)
 {
     int now = p->replicas_count - p->removing_count;
     if (c->allow_factor_change || c->replicas_count == now)
         return ERR_NONE;
-    return apply_refuse(reason, ERR_INVALID_REPLICATION_FACTOR,
-                        "The replication factor is changed from %d to %d", now, c->replicas_count);
+    return reason_refuse(reason, ERR_INVALID_REPLICATION_FACTOR,
+                         "The replication factor is changed from %d to %d", now, c->replicas_count);
 }
 
 static enum error_code check_target(const struct image *img, const struct image_partition *p,
-                                    const struct alter_reassignment *c, char reason[REASON_SIZE])
+                                    const struct alter_reassignment *c, struct reason *reason)
 {
     enum error_code err = check_brokers(img, c, reason);
     if (err == ERR_NONE)
@@ -86,9 +86,9 @@ static enum error_code check_target(const struct image *img, const struct image_
     struct ids removing =
         ids_without(p->replicas, p->replicas_count, c->replicas, MAX(c->replicas_count, 0));
     if (err == ERR_NONE && c->replicas_count + removing.count > IMAGE_REPLICAS_MAX)
-        return apply_refuse(reason, ERR_INVALID_REPLICA_ASSIGNMENT,
-                            "A partition has at most %d replicas while it moves",
-                            IMAGE_REPLICAS_MAX);
+        return reason_refuse(reason, ERR_INVALID_REPLICA_ASSIGNMENT,
+                             "A partition has at most %d replicas while it moves",
+                             IMAGE_REPLICAS_MAX);
     return err;
 }
 
@@ -105,16 +105,16 @@ static bool moves_back(const struct image *img, const struct image_topic *topic,
 }
 
 static enum error_code check_cancel(const struct image *img, const struct image_topic *topic,
-                                    int32_t index, char reason[REASON_SIZE])
+                                    int32_t index, struct reason *reason)
 {
     const struct image_partition *p = &topic->partitions[index];
     if (!moves(p))
-        return apply_refuse(reason, ERR_NO_REASSIGNMENT_IN_PROGRESS, "%s", "");
+        return reason_refuse(reason, ERR_NO_REASSIGNMENT_IN_PROGRESS, "%s", "");
     struct ids kept = ids_without(p->isr, p->isr_count, p->adding, p->adding_count);
     if (ids_without(kept.items, kept.count, p->unsure, p->unsure_count).count == 0 &&
         !moves_back(img, topic, index))
-        return apply_refuse(reason, ERR_INVALID_REPLICA_ASSIGNMENT,
-                            "None of the old replicas is in sync: they cannot take over again");
+        return reason_refuse(reason, ERR_INVALID_REPLICA_ASSIGNMENT,
+                             "None of the old replicas is in sync: they cannot take over again");
     return ERR_NONE;
 }
 
@@ -137,17 +137,17 @@ static bool removes_unseen(const struct image *img, const struct image_partition
 
 enum error_code metadata_check_alter_reassignment(const struct image *img,
                                                   const struct alter_reassignment *c,
-                                                  char reason[200])
+                                                  struct reason *reason)
 {
     const struct image_topic *topic = image_find_topic(img, c->topic);
     const struct image_partition *p = image_find_partition(topic, c->partition);
     if (p == nullptr)
-        return apply_refuse(reason, ERR_UNKNOWN_TOPIC_OR_PARTITION,
-                            "The partition %d of the topic does not exist.", c->partition);
+        return reason_refuse(reason, ERR_UNKNOWN_TOPIC_OR_PARTITION,
+                             "The partition %d of the topic does not exist.", c->partition);
     enum error_code err = c->replicas_count < 0 ? check_cancel(img, topic, c->partition, reason)
                                                 : check_target(img, p, c, reason);
     if (err == ERR_NONE && removes_unseen(img, p, c))
-        return apply_refuse(
+        return reason_refuse(
             reason, ERR_INVALID_REPLICA_ASSIGNMENT,
             "The partition has no leader. Its replicas can be removed when it has one.");
     return err;
@@ -294,7 +294,7 @@ static void cancel(struct apply *a, struct uuid topic_id, int32_t index)
 
 enum error_code apply_alter_reassignment(struct apply *a, const struct alter_reassignment *c)
 {
-    enum error_code err = metadata_check_alter_reassignment(a->m->img, c, a->reason);
+    enum error_code err = metadata_check_alter_reassignment(a->m->img, c, &a->reason);
     if (err != ERR_NONE)
         return err;
     const struct image_topic *topic = image_find_topic(a->m->img, c->topic);

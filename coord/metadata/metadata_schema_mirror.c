@@ -48,7 +48,7 @@ enum error_code apply_follow_schemas(struct apply *a, const struct follow_schema
         return ERR_INVALID_REQUEST;
     if (mirror == nullptr || ((int8_t)state != c->from && state != next) ||
         (schemas_are_held(next) && holder != nullptr && holder != mirror))
-        return apply_refuse(a->reason, SCHEMAS_CHANGED, "The mirrors have changed meanwhile");
+        return reason_refuse(&a->reason, SCHEMAS_CHANGED, "The mirrors have changed meanwhile");
     if (c->highest_id > schemas_highest_id(a->m->img))
         floor_set(a, c->highest_id);
     state_set(a, c->mirror, next);

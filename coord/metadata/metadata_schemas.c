@@ -108,8 +108,8 @@ enum error_code apply_put_schema(struct apply *a, const struct put_schema *c)
         return SCHEMAS_CHANGED;
     int64_t id = c->schema.id >= 0 ? c->schema.id : id_choose(img, c);
     if (id > INT32_MAX)
-        return apply_refuse(
-            a->reason, ERR_POLICY_VIOLATION,
+        return reason_refuse(
+            &a->reason, ERR_POLICY_VIOLATION,
             "There is no higher schema id. Choose an unused one in the mode IMPORT");
     const struct schema_version *before = schemas_version(img, subject, c->version);
     struct schema_version v = {
@@ -216,8 +216,9 @@ enum error_code apply_drop_schema(struct apply *a, const struct drop_schema *c)
     if ((c->keeps_id && is_last) || schemas_referrers(img, &v, nullptr) != nullptr) {
         found = schemas_version(img, stray.subject, stray.version);
         if (found != nullptr && found->id != v.id)
-            return apply_refuse(a->reason, ERR_INVALID_REQUEST,
-                                "Delete the subject " SLICE_FMT " first", SLICE_ARG(stray.subject));
+            return reason_refuse(&a->reason, ERR_INVALID_REQUEST,
+                                 "Delete the subject " SLICE_FMT " first",
+                                 SLICE_ARG(stray.subject));
         version_put(a, &stray);
         subject_changed(a, schemas_subject(a->m->img, stray.subject));
     }

@@ -68,8 +68,8 @@ enum error_code apply_put_shares(struct apply *a, const struct put_shares *c)
         vec_push(&rows.list, row);
     }
     if (added > 0 && !has_room(a->m->img, c->group, added))
-        err = apply_refuse(a->reason, ERR_POLICY_VIOLATION,
-                           "The cluster has too many share-partitions");
+        err = reason_refuse(&a->reason, ERR_POLICY_VIOLATION,
+                            "The cluster has too many share-partitions");
     else if (rows.list.count > 0)
         rows_put(a, &rows);
     vec_deinit(&rows.list);

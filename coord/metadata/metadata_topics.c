@@ -39,32 +39,32 @@ static int wanted_replicas(const struct image *img, const struct create_topic *c
 }
 
 static enum error_code check_replicas(const struct image *img, const struct command_assignment *as,
-                                      int32_t expected, char reason[REASON_SIZE])
+                                      int32_t expected, struct reason *reason)
 {
     if (as->broker_ids_count != expected || expected < 1 || expected > IMAGE_REPLICAS_MAX)
-        return apply_refuse(reason, ERR_INVALID_REPLICA_ASSIGNMENT,
-                            "Partition %d has %d replicas where others have %d, or not 1 to %d",
-                            as->partition_index, as->broker_ids_count, expected,
-                            IMAGE_REPLICAS_MAX);
+        return reason_refuse(reason, ERR_INVALID_REPLICA_ASSIGNMENT,
+                             "Partition %d has %d replicas where others have %d, or not 1 to %d",
+                             as->partition_index, as->broker_ids_count, expected,
+                             IMAGE_REPLICAS_MAX);
     bool active = false;
     for (int32_t i = 0; i < as->broker_ids_count; i++) {
         int32_t id = as->broker_ids[i];
         if (image_find_broker(img, id) == nullptr)
-            return apply_refuse(reason, ERR_INVALID_REPLICA_ASSIGNMENT,
-                                "The assignment names broker %d, which is not registered", id);
+            return reason_refuse(reason, ERR_INVALID_REPLICA_ASSIGNMENT,
+                                 "The assignment names broker %d, which is not registered", id);
         if (ids_contain(as->broker_ids, i, id))
-            return apply_refuse(reason, ERR_INVALID_REPLICA_ASSIGNMENT,
-                                "The assignment names broker %d twice", id);
+            return reason_refuse(reason, ERR_INVALID_REPLICA_ASSIGNMENT,
+                                 "The assignment names broker %d twice", id);
         if (!placement_allows(img, id))
-            return apply_refuse(reason, ERR_INVALID_REPLICA_ASSIGNMENT,
-                                "The assignment names broker %d, whose log dirs are all cordoned",
-                                id);
+            return reason_refuse(reason, ERR_INVALID_REPLICA_ASSIGNMENT,
+                                 "The assignment names broker %d, whose log dirs are all cordoned",
+                                 id);
         active = active || image_broker_active(img, id);
     }
     if (!active)
-        return apply_refuse(reason, ERR_INVALID_REPLICA_ASSIGNMENT,
-                            "All brokers of partition %d are fenced or shutting down",
-                            as->partition_index);
+        return reason_refuse(reason, ERR_INVALID_REPLICA_ASSIGNMENT,
+                             "All brokers of partition %d are fenced or shutting down",
+                             as->partition_index);
     return ERR_NONE;
 }
 
@@ -78,24 +78,24 @@ static const struct command_assignment *assignment_of(const struct create_topic 
 }
 
 static enum error_code check_manual(const struct image *img, const struct create_topic *c,
-                                    char reason[REASON_SIZE])
+                                    struct reason *reason)
 {
     if (c->replication_factor != -1)
-        return apply_refuse(reason, ERR_INVALID_REQUEST,
-                            "With a manual assignment, the replication factor must be -1");
+        return reason_refuse(reason, ERR_INVALID_REQUEST,
+                             "With a manual assignment, the replication factor must be -1");
     if (c->partitions != -1)
-        return apply_refuse(reason, ERR_INVALID_REQUEST,
-                            "With a manual assignment, the number of partitions must be -1");
+        return reason_refuse(reason, ERR_INVALID_REQUEST,
+                             "With a manual assignment, the number of partitions must be -1");
     if (c->assignments_count > PARTITIONS_MAX)
-        return apply_refuse(reason, ERR_POLICY_VIOLATION, "More than %d partitions in one request",
-                            PARTITIONS_MAX);
+        return reason_refuse(reason, ERR_POLICY_VIOLATION, "More than %d partitions in one request",
+                             PARTITIONS_MAX);
     int32_t expected = c->assignments[0].broker_ids_count;
     for (int32_t i = 0; i < c->assignments_count; i++) {
         const struct command_assignment *assignment = assignment_of(c, i);
         if (assignment == nullptr)
-            return apply_refuse(reason, ERR_INVALID_REPLICA_ASSIGNMENT,
-                                "Partitions have to be numbered from 0 without gaps, %d is missing",
-                                i);
+            return reason_refuse(
+                reason, ERR_INVALID_REPLICA_ASSIGNMENT,
+                "Partitions have to be numbered from 0 without gaps, %d is missing", i);
         enum error_code err = check_replicas(img, assignment, expected, reason);
         if (err != ERR_NONE)
             return err;
@@ -103,12 +103,12 @@ static enum error_code check_manual(const struct image *img, const struct create
     return ERR_NONE;
 }
 
-static enum error_code check_factor(const struct image *img, int factor, char reason[REASON_SIZE])
+static enum error_code check_factor(const struct image *img, int factor, struct reason *reason)
 {
     if (factor < 1 || factor > IMAGE_REPLICAS_MAX)
-        return apply_refuse(reason, ERR_INVALID_REPLICATION_FACTOR,
-                            "Replication factor must be 1 to %d, or -1 for the default",
-                            IMAGE_REPLICAS_MAX);
+        return reason_refuse(reason, ERR_INVALID_REPLICATION_FACTOR,
+                             "Replication factor must be 1 to %d, or -1 for the default",
+                             IMAGE_REPLICAS_MAX);
     int able = 0, active = 0;
     FOR_EACH (b, img->brokers, img->brokers_count) {
         bool allowed = placement_allows(img, (*b)->node_id);
@@ -116,50 +116,51 @@ static enum error_code check_factor(const struct image *img, int factor, char re
         active += allowed && image_broker_active(img, (*b)->node_id);
     }
     if (factor > able)
-        return apply_refuse(reason, ERR_INVALID_REPLICATION_FACTOR,
-                            "The target replication factor of %d cannot be reached because only %d "
-                            "broker(s) are registered and not cordoned.",
-                            factor, able);
+        return reason_refuse(
+            reason, ERR_INVALID_REPLICATION_FACTOR,
+            "The target replication factor of %d cannot be reached because only %d "
+            "broker(s) are registered and not cordoned.",
+            factor, able);
     if (active == 0)
-        return apply_refuse(reason, ERR_INVALID_REPLICATION_FACTOR, "All brokers are fenced now");
+        return reason_refuse(reason, ERR_INVALID_REPLICATION_FACTOR, "All brokers are fenced now");
     return ERR_NONE;
 }
 
 static enum error_code check_automatic(const struct image *img, const struct create_topic *c,
-                                       char reason[REASON_SIZE])
+                                       struct reason *reason)
 {
     int32_t partitions = wanted_partitions(img, c);
     if (partitions < 1)
-        return apply_refuse(reason, ERR_INVALID_PARTITIONS,
-                            "Number of partitions must be larger than 0, or -1 for the default");
+        return reason_refuse(reason, ERR_INVALID_PARTITIONS,
+                             "Number of partitions must be larger than 0, or -1 for the default");
     if (partitions > PARTITIONS_MAX)
-        return apply_refuse(reason, ERR_POLICY_VIOLATION, "More than %d partitions in one request",
-                            PARTITIONS_MAX);
+        return reason_refuse(reason, ERR_POLICY_VIOLATION, "More than %d partitions in one request",
+                             PARTITIONS_MAX);
     return check_factor(img, wanted_replicas(img, c), reason);
 }
 
 /* Checks everything but the settings. Those are checked by the submitter (struct wish in
  * metadata_configs.c). */
 static enum error_code check_create(const struct image *img, const struct create_topic *c,
-                                    char reason[REASON_SIZE])
+                                    struct reason *reason)
 {
     enum error_code err = topic_name_check(c->name, reason);
     if (err != ERR_NONE)
         return err;
     if (image_find_topic(img, c->name) != nullptr)
-        return apply_refuse(reason, ERR_TOPIC_ALREADY_EXISTS, "Topic '%.*s' already exists.",
-                            (int)MIN(c->name.size, 150), (const char *)c->name.data);
+        return reason_refuse(reason, ERR_TOPIC_ALREADY_EXISTS, "Topic '%.*s' already exists.",
+                             (int)MIN(c->name.size, 150), (const char *)c->name.data);
     const struct image_topic *other = topic_name_find_colliding(img, c->name);
     if (other != nullptr)
-        return apply_refuse(reason, ERR_INVALID_TOPIC_EXCEPTION,
-                            "Topic name collides with existing topic: %.*s",
-                            (int)MIN(other->name.size, 150), (const char *)other->name.data);
+        return reason_refuse(reason, ERR_INVALID_TOPIC_EXCEPTION,
+                             "Topic name collides with existing topic: %.*s",
+                             (int)MIN(other->name.size, 150), (const char *)other->name.data);
     return c->assignments_count > 0 ? check_manual(img, c, reason)
                                     : check_automatic(img, c, reason);
 }
 
 enum error_code metadata_check_create_topic(const struct image *img, const struct create_topic *c,
-                                            char reason[200])
+                                            struct reason *reason)
 {
     enum error_code err = check_create(img, c, reason);
     if (err != ERR_NONE)
@@ -211,11 +212,11 @@ static void missed_racks_note(struct apply *a, const int32_t *rows, int32_t coun
 
 enum error_code apply_create_topic(struct apply *a, const struct create_topic *c)
 {
-    enum error_code err = check_create(a->m->img, c, a->reason);
+    enum error_code err = check_create(a->m->img, c, &a->reason);
     if (err != ERR_NONE)
         return err;
     if (uuid_is_zero(c->topic_id) || image_keeps_topic(a->m->img, c->topic_id))
-        return apply_refuse(a->reason, ERR_INVALID_REQUEST, "The topic id is zero or taken");
+        return reason_refuse(&a->reason, ERR_INVALID_REQUEST, "The topic id is zero or taken");
     int32_t count = wanted_partitions(a->m->img, c);
     int factor = wanted_replicas(a->m->img, c);
     int32_t *rows = nullptr;
@@ -259,12 +260,12 @@ static void delete_topic_offsets(struct apply *a, struct uuid id, struct slice n
 }
 
 enum error_code metadata_check_delete_topic(const struct image *img,
-                                            const struct image_topic *topic, char reason[200])
+                                            const struct image_topic *topic, struct reason *reason)
 {
     if (topic_config_number(img, topic, TOPIC_DELETE_ENABLE, nullptr) != 0)
         return ERR_NONE;
-    return apply_refuse(reason, ERR_TOPIC_DELETION_DISABLED,
-                        "The topic has " TOPIC_DELETE_ENABLE "=false. Remove that setting first");
+    return reason_refuse(reason, ERR_TOPIC_DELETION_DISABLED,
+                         "The topic has " TOPIC_DELETE_ENABLE "=false. Remove that setting first");
 }
 
 enum error_code apply_delete_topic(struct apply *a, const struct delete_topic *c)
@@ -276,9 +277,9 @@ enum error_code apply_delete_and_keep(struct apply *a, const struct delete_and_k
 {
     const struct image_topic *topic = image_find_topic_by_id(a->m->img, c->topic_id);
     if (topic == nullptr)
-        return apply_refuse(a->reason, ERR_UNKNOWN_TOPIC_ID, "No topic has this id");
+        return reason_refuse(&a->reason, ERR_UNKNOWN_TOPIC_ID, "No topic has this id");
     if (level_of(a->m->img) >= LEVEL_UNDELETE &&
-        metadata_check_delete_topic(a->m->img, topic, a->reason) != ERR_NONE)
+        metadata_check_delete_topic(a->m->img, topic, &a->reason) != ERR_NONE)
         return ERR_TOPIC_DELETION_DISABLED;
     struct slice name = arena_copy(a->arena, topic->name);
     placement_count(&a->m->placed, topic->partitions, topic->partitions_count, -1);
@@ -304,27 +305,27 @@ int metadata_new_partition_factor(const struct image *img, const struct image_to
 }
 
 static enum error_code check_more(const struct image *img, const struct create_partitions *c,
-                                  char reason[REASON_SIZE])
+                                  struct reason *reason)
 {
     const struct image_topic *topic = image_find_topic(img, c->topic);
     if (topic == nullptr)
-        return apply_refuse(reason, ERR_UNKNOWN_TOPIC_OR_PARTITION, "No such topic");
+        return reason_refuse(reason, ERR_UNKNOWN_TOPIC_OR_PARTITION, "No such topic");
     if (c->count <= topic->partitions_count)
-        return apply_refuse(
+        return reason_refuse(
             reason, ERR_INVALID_PARTITIONS,
             "Topic currently has %d partitions, which is not fewer than the requested %d",
             topic->partitions_count, c->count);
     int32_t added = c->count - topic->partitions_count;
     if (added > PARTITIONS_MAX)
-        return apply_refuse(reason, ERR_POLICY_VIOLATION, "More than %d partitions in one request",
-                            PARTITIONS_MAX);
+        return reason_refuse(reason, ERR_POLICY_VIOLATION, "More than %d partitions in one request",
+                             PARTITIONS_MAX);
     int factor = metadata_new_partition_factor(img, topic);
     if (c->assignments_count < 0)
         return check_factor(img, factor, reason);
     if (c->assignments_count != added)
-        return apply_refuse(reason, ERR_INVALID_REPLICA_ASSIGNMENT,
-                            "%d partitions are added, but %d are assigned", added,
-                            c->assignments_count);
+        return reason_refuse(reason, ERR_INVALID_REPLICA_ASSIGNMENT,
+                             "%d partitions are added, but %d are assigned", added,
+                             c->assignments_count);
     if (c->assignments[0].broker_ids_count == topic->partitions[0].replicas_count)
         factor = topic->partitions[0].replicas_count; /* as Metadata shows it during a move */
     FOR_EACH (assignment, c->assignments, c->assignments_count) {
@@ -337,25 +338,25 @@ static enum error_code check_more(const struct image *img, const struct create_p
 
 enum error_code metadata_check_create_partitions(const struct image *img,
                                                  const struct create_partitions *c,
-                                                 char reason[200])
+                                                 struct reason *reason)
 {
     const struct image_topic *topic = image_find_topic(img, c->topic);
     struct slice rule = SLICE("");
     enum error_code err = topic_allows(topic_kind_of(topic), TOPIC_ADD_PARTITIONS, &rule);
     if (err != ERR_NONE)
-        return apply_refuse(reason, err, SLICE_FMT, SLICE_ARG(rule));
+        return reason_refuse(reason, err, SLICE_FMT, SLICE_ARG(rule));
     return check_more(img, c, reason);
 }
 
 enum error_code apply_create_partitions(struct apply *a, const struct create_partitions *c)
 {
-    enum error_code err = metadata_check_create_partitions(a->m->img, c, a->reason);
+    enum error_code err = metadata_check_create_partitions(a->m->img, c, &a->reason);
     return err == ERR_NONE ? partitions_add(a, c) : err;
 }
 
 enum error_code partitions_add(struct apply *a, const struct create_partitions *c)
 {
-    enum error_code err = check_more(a->m->img, c, a->reason);
+    enum error_code err = check_more(a->m->img, c, &a->reason);
     if (err != ERR_NONE)
         return err;
     const struct image_topic *old = image_find_topic(a->m->img, c->topic);

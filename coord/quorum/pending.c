@@ -9,7 +9,7 @@ static void ended(void *arg, enum error_code err, struct slice value)
     struct slice reason = value.size > 0 ? value : slice_from_text(error_name(err));
     p->err = err;
     if (err != ERR_NONE)
-        snprintf(p->reason, sizeof(p->reason), SLICE_FMT, SLICE_ARG(reason));
+        reason_set(&p->reason, SLICE_FMT, SLICE_ARG(reason));
     sem_post(&p->ended);
 }
 

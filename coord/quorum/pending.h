@@ -3,11 +3,12 @@
 
 #include "coord/quorum/quorum.h"
 #include "proto/base/thread.h"
+#include "proto/reason.h"
 
 struct quorum_pending {
     sem_t ended;
     enum error_code err;
-    char reason[200]; /* for people; set only with an error */
+    struct reason reason; /* for people; set only with an error */
 };
 
 /* Like quorum_submit(). Several commands may be pending. Each needs one quorum_wait(), and `p` must

@@ -90,7 +90,7 @@ bool first_topic_is_coming(const struct config *c, const struct image *img, stru
 enum first_topic_step first_topic_decide(const struct config *c, const struct image *img,
                                          const struct first_topic *topic,
                                          struct image_config *configs, struct create_topic *command,
-                                         char reason[200])
+                                         struct reason *reason)
 {
     if (is_known(img, topic->name))
         return FIRST_TOPIC_KNOWN;
@@ -181,8 +181,8 @@ void first_topics_tick(struct first_topics *f, const struct image *img, int64_t 
     while (first_topic_next(&rest, &topic) > 0) {
         struct image_config config;
         struct create_topic c;
-        char reason[200] = "";
-        switch (first_topic_decide(f->config, img, &topic, &config, &c, reason)) {
+        struct reason reason = {};
+        switch (first_topic_decide(f->config, img, &topic, &config, &c, &reason)) {
         case FIRST_TOPIC_KNOWN:
             if (!f->compared)
                 compare(img, &topic);
@@ -199,7 +199,7 @@ void first_topics_tick(struct first_topics *f, const struct image *img, int64_t 
         case FIRST_TOPIC_WAIT:
             if (!f->told)
                 LOG_WARN("a topic of create.topics cannot be created yet",
-                         "topic=" SLICE_FMT " reason=\"%s\"", SLICE_ARG(topic.name), reason);
+                         "topic=" SLICE_FMT " reason=\"%s\"", SLICE_ARG(topic.name), reason.text);
             f->told = true;
             break;
         }

@@ -11,6 +11,7 @@
 
 #include "broker/core/config/config.h"
 #include "coord/quorum/quorum.h"
+#include "proto/reason.h"
 
 struct first_topics {
     const struct config *config;
@@ -49,7 +50,7 @@ bool first_topic_is_coming(const struct config *c, const struct image *img, stru
 enum first_topic_step first_topic_decide(const struct config *c, const struct image *img,
                                          const struct first_topic *topic,
                                          struct image_config *configs, struct create_topic *command,
-                                         char reason[200]);
+                                         struct reason *reason);
 
 /* Call it again and again on the active controller, on one thread. `f` must live until the quorum
  * has stopped. */

@@ -31,7 +31,7 @@ static bool is_property(struct slice name)
     return false;
 }
 
-enum error_code client_match_check(struct slice match, char reason[200])
+enum error_code client_match_check(struct slice match, struct reason *reason)
 {
     struct client_match pair;
     while (client_match_next(&match, &pair)) {
@@ -42,10 +42,10 @@ enum error_code client_match_check(struct slice match, char reason[200])
             regex_free(re);
             continue;
         }
-        snprintf(reason, 200, "Illegal client matching pattern %.*s=%.*s: %.100s",
-                 (int)MIN(pair.property.size, 20), (const char *)pair.property.data,
-                 (int)MIN(pair.pattern.size, 30), (const char *)pair.pattern.data, why);
-        return ERR_INVALID_CONFIG;
+        return reason_refuse(reason, ERR_INVALID_CONFIG,
+                             "Illegal client matching pattern %.*s=%.*s: %.100s",
+                             (int)MIN(pair.property.size, 20), (const char *)pair.property.data,
+                             (int)MIN(pair.pattern.size, 30), (const char *)pair.pattern.data, why);
     }
     return ERR_NONE;
 }

@@ -7,6 +7,7 @@
 #include "proto/base/check.h"
 #include "proto/base/slice.h"
 #include "proto/errors.h"
+#include "proto/reason.h"
 
 struct client_match {
     struct slice property, pattern;
@@ -17,4 +18,4 @@ struct client_match {
 bool client_match_next(struct slice *rest, struct client_match *out);
 
 /* Returns INVALID_CONFIG and says what is wrong, if a pair could not match any client. */
-enum error_code client_match_check(struct slice match, char reason[200]);
+enum error_code client_match_check(struct slice match, struct reason *reason);

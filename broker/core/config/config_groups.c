@@ -127,20 +127,18 @@ static int64_t number_of(struct slice value)
 }
 
 static enum error_code check_value(const struct config *c, struct slice name, struct slice value,
-                                   char reason[200])
+                                   struct reason *reason)
 {
     const struct config_bounded *b = bounded_find(name);
-    if (slice_equals_text(name, "streams.assignor.name") && !slice_equals_text(value, "sticky")) {
-        snprintf(reason, 200, "streams.assignor.name must be sticky, which is the only assignor");
-        return ERR_INVALID_CONFIG;
-    }
+    if (slice_equals_text(name, "streams.assignor.name") && !slice_equals_text(value, "sticky"))
+        return reason_refuse(reason, ERR_INVALID_CONFIG,
+                             "streams.assignor.name must be sticky, which is the only assignor");
     int64_t number = number_of(value);
     if (b == nullptr || fits(c, b, number))
         return ERR_NONE;
     bool small = b->min != CONFIG_COUNT && number < config_number(c, b->min);
-    snprintf(reason, 200, "%s must be %s than or equal to %s", b->name, small ? "greater" : "less",
-             config_name(small ? b->min : b->max));
-    return ERR_INVALID_CONFIG;
+    return reason_refuse(reason, ERR_INVALID_CONFIG, "%s must be %s than or equal to %s", b->name,
+                         small ? "greater" : "less", config_name(small ? b->min : b->max));
 }
 
 /* The value that is in force after the change. Sets *named if the change has this setting. */
@@ -159,7 +157,7 @@ static int64_t number_after(const struct config *c, const struct image *img,
 }
 
 enum error_code config_check_group(const struct config *c, const struct image *img,
-                                   const struct alter_resource *change, char reason[200])
+                                   const struct alter_resource *change, struct reason *reason)
 {
     /* Released versions allow any pair for consumer groups. */
     static const char *const PAIRS[][2] = {
@@ -171,10 +169,9 @@ enum error_code config_check_group(const struct config *c, const struct image *i
     for (size_t i = 0; i < ARRAY_COUNT(PAIRS); i++) {
         bool named = false;
         int64_t session_ms = number_after(c, img, change, PAIRS[i][0], &named);
-        if (session_ms <= number_after(c, img, change, PAIRS[i][1], &named) && named) {
-            snprintf(reason, 200, "%s must be greater than %s", PAIRS[i][0], PAIRS[i][1]);
-            return ERR_INVALID_CONFIG;
-        }
+        if (session_ms <= number_after(c, img, change, PAIRS[i][1], &named) && named)
+            return reason_refuse(reason, ERR_INVALID_CONFIG, "%s must be greater than %s",
+                                 PAIRS[i][0], PAIRS[i][1]);
     }
     return ERR_NONE;
 }

@@ -4,6 +4,7 @@
 
 #include "broker/core/config/config.h"
 #include "coord/image/image.h"
+#include "proto/reason.h"
 
 /* True for the keys of share groups and streams groups. Released versions started with any value of
  * them, so a number outside of its limits is a warning, and the nearest limit counts. */
@@ -16,7 +17,7 @@ struct alter_resource;
 /* Checks a change of a group's settings against this broker's limits, and against each other. Their
  * format is checked elsewhere. */
 enum error_code config_check_group(const struct config *c, const struct image *img,
-                                   const struct alter_resource *change, char reason[200]);
+                                   const struct alter_resource *change, struct reason *reason);
 
 /* The group's own value or else the broker's, within this broker's limits. The setting must exist
  * and be a number or a boolean (0, 1). */

@@ -17,7 +17,7 @@ int cordons_check(const struct config *c)
 }
 
 enum error_code cordons_check_change(const struct replicas *replicas, bool everywhere,
-                                     struct slice value, char reason[200])
+                                     struct slice value, struct reason *reason)
 {
     struct buffer folders = {0};
     for (int i = 0; i < replicas_dirs_count(replicas); i++)
@@ -25,10 +25,9 @@ enum error_code cordons_check_change(const struct replicas *replicas, bool every
     bool valid = cordon_is_valid(value, buffer_slice(&folders));
     buffer_deinit(&folders);
     if (everywhere)
-        snprintf(reason, 200,
-                 "Cannot update these configs at default cluster level: "
-                 "[cordoned.log.dirs]");
+        reason_set(reason, "Cannot update these configs at default cluster level: "
+                           "[cordoned.log.dirs]");
     else if (!valid)
-        snprintf(reason, 200, "All cordoned log dirs must be entries of log.dirs, once each, or *");
+        reason_set(reason, "All cordoned log dirs must be entries of log.dirs, once each, or *");
     return everywhere || !valid ? ERR_INVALID_REQUEST : ERR_NONE;
 }

@@ -6,6 +6,7 @@
 
 #include "broker/core/config/config.h"
 #include "proto/errors.h"
+#include "proto/reason.h"
 
 struct replicas;
 
@@ -14,4 +15,4 @@ struct replicas;
 /* Checks a change at run time. `everywhere` means a setting for the whole cluster, which is not
  * allowed. */
 enum error_code cordons_check_change(const struct replicas *replicas, bool everywhere,
-                                     struct slice value, char reason[200]);
+                                     struct slice value, struct reason *reason);

@@ -113,12 +113,13 @@ int node_network_threads(const struct config *c, const struct image *img)
 
 /* --- Changes --- */
 
-static enum error_code refuse(char reason[200], struct slice name, struct slice value,
+static enum error_code refuse(struct reason *reason, struct slice name, struct slice value,
                               const char *right)
 {
-    snprintf(reason, 200, "Invalid value %.*s for configuration %.*s: %s", (int)MIN(value.size, 40),
-             (const char *)value.data, (int)MIN(name.size, 60), (const char *)name.data, right);
-    return ERR_INVALID_REQUEST;
+    return reason_refuse(reason, ERR_INVALID_REQUEST,
+                         "Invalid value %.*s for configuration %.*s: %s", (int)MIN(value.size, 40),
+                         (const char *)value.data, (int)MIN(name.size, 60), (const char *)name.data,
+                         right);
 }
 
 static int64_t threads_of(const struct config *c, struct layers l, struct slice name)
@@ -136,7 +137,7 @@ static int64_t threads_of(const struct config *c, struct layers l, struct slice 
 
 static enum error_code check_threads(const struct config *c, const struct image *img,
                                      bool everywhere, const struct command_config_op *op,
-                                     char reason[200])
+                                     struct reason *reason)
 {
     struct layers l = layers_of(c, img, op->name);
     int64_t before = threads_of(c, l, op->name);
@@ -183,7 +184,7 @@ static const char *not_now(const struct config *c, const struct image *img, enum
 }
 
 enum error_code node_setting_check(const struct config *c, const struct image *img, bool everywhere,
-                                   const struct command_config_op *op, char reason[200])
+                                   const struct command_config_op *op, struct reason *reason)
 {
     enum config_key key = dynamic_find(op->name);
     const struct topic_config *foreign = config_foreign_find(op->name);

@@ -9,12 +9,13 @@
 #include "coord/image/image.h"
 #include "coord/metadata/command.h"
 #include "proto/errors.h"
+#include "proto/reason.h"
 
 bool node_setting_is_dynamic(struct slice name);
 /* Returns ERR_INVALID_REQUEST with the reason if the value is invalid, or if it changes a number of
  * threads by more than Kafka allows in one step. */
 enum error_code node_setting_check(const struct config *c, const struct image *img, bool everywhere,
-                                   const struct command_config_op *op, char reason[200]);
+                                   const struct command_config_op *op, struct reason *reason);
 /* Return the current value. `img` may be NULL: then it is the one in the node's file. */
 int64_t node_setting_number(const struct config *c, const struct image *img, enum config_key key);
 struct slice node_setting_text(const struct config *c, const struct image *img,

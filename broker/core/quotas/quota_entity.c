@@ -21,10 +21,10 @@ static int type_index(struct slice type)
     return -1;
 }
 
-static enum error_code refuse(char reason[200], const char *what, struct slice about)
+static enum error_code refuse(struct reason *reason, const char *what, struct slice about)
 {
-    snprintf(reason, 200, "%s: %.*s", what, (int)MIN(about.size, 100), (const char *)about.data);
-    return ERR_INVALID_REQUEST;
+    return reason_refuse(reason, ERR_INVALID_REQUEST, "%s: %.*s", what, (int)MIN(about.size, 100),
+                         (const char *)about.data);
 }
 
 const struct quota_part *quota_entity_find(const struct quota_entity *e, struct slice type)
@@ -36,7 +36,7 @@ const struct quota_part *quota_entity_find(const struct quota_entity *e, struct 
 }
 
 enum error_code quota_entity_add(struct quota_entity *e, struct slice type, struct slice name,
-                                 char reason[200])
+                                 struct reason *reason)
 {
     if (type_index(type) < 0)
         return refuse(reason, "Unhandled client quota entity type", type);
@@ -64,7 +64,7 @@ static bool address_valid(struct slice name)
     return inet_pton(AF_INET, text, bytes) == 1 || inet_pton(AF_INET6, text, bytes) == 1;
 }
 
-enum error_code quota_entity_check(const struct quota_entity *e, char reason[200])
+enum error_code quota_entity_check(const struct quota_entity *e, struct reason *reason)
 {
     if (e->count == 0)
         return refuse(reason, "Invalid empty client quota entity", SLICE(""));
@@ -167,9 +167,9 @@ int quota_entity_decode(struct slice text, struct arena *arena, struct quota_ent
             return -EBADMSG;
         size_t type_size = (size_t)(equals - text.data);
         struct slice name;
-        char reason[200];
+        struct reason reason;
         if (name_decode(slice_of(equals + 1, size - type_size - 1), arena, &name) != 0 ||
-            quota_entity_add(e, slice_of(text.data, type_size), name, reason) != ERR_NONE)
+            quota_entity_add(e, slice_of(text.data, type_size), name, &reason) != ERR_NONE)
             return -EBADMSG;
         size_t used = MIN(size + 1, text.size);
         text = slice_of(text.data + used, text.size - used);
@@ -186,7 +186,7 @@ double quota_value_parse(struct slice text)
 }
 
 enum error_code quota_value_check(const struct quota_entity *e, struct slice key, double value,
-                                  char reason[200])
+                                  struct reason *reason)
 {
     static const struct {
         const char *key;

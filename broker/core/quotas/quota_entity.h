@@ -11,6 +11,7 @@
 #include "proto/base/arena.h"
 #include "proto/base/slice.h"
 #include "proto/errors.h"
+#include "proto/reason.h"
 
 constexpr int QUOTA_PARTS_MAX = 3;
 
@@ -27,8 +28,8 @@ struct quota_entity {
 /* Adds a part, or checks the whole entity. Returns ERR_INVALID_REQUEST with the reason if it is not
  * valid. */
 enum error_code quota_entity_add(struct quota_entity *e, struct slice type, struct slice name,
-                                 char reason[200]);
-enum error_code quota_entity_check(const struct quota_entity *e, char reason[200]);
+                                 struct reason *reason);
+enum error_code quota_entity_check(const struct quota_entity *e, struct reason *reason);
 /* Returns NULL if the entity has no such part. */
 const struct quota_part *quota_entity_find(const struct quota_entity *e, struct slice type);
 
@@ -42,4 +43,4 @@ struct slice quota_entity_encode(const struct quota_entity *e, struct arena *are
 double quota_value_parse(struct slice text);
 /* Checks that the entity can have this quota, and that the value is valid. */
 enum error_code quota_value_check(const struct quota_entity *e, struct slice key, double value,
-                                  char reason[200]);
+                                  struct reason *reason);

@@ -54,10 +54,10 @@ static struct slice entity_name(struct arena *arena, const struct slice *client_
                                 const struct slice *user)
 {
     struct quota_entity e = {0};
-    char reason[200];
-    if (client_id != nullptr && quota_entity_add(&e, SLICE("client-id"), *client_id, reason) != 0)
+    struct reason reason;
+    if (client_id != nullptr && quota_entity_add(&e, SLICE("client-id"), *client_id, &reason) != 0)
         return SLICE_NULL;
-    if (user != nullptr && quota_entity_add(&e, SLICE("user"), *user, reason) != 0)
+    if (user != nullptr && quota_entity_add(&e, SLICE("user"), *user, &reason) != 0)
         return SLICE_NULL;
     return quota_entity_encode(&e, arena);
 }
@@ -136,9 +136,9 @@ struct quota_limit quota_limit_find_address(const struct image *img, struct slic
     const struct slice order[] = {address, SLICE_NULL};
     for (size_t i = 0; any_quota(img) && limit.rate <= 0 && i < ARRAY_COUNT(order); i++) {
         struct quota_entity e = {0}, own = {0};
-        char reason[200];
-        if (quota_entity_add(&e, SLICE("ip"), order[i], reason) != ERR_NONE ||
-            quota_entity_add(&own, SLICE("ip"), address, reason) != ERR_NONE)
+        struct reason reason;
+        if (quota_entity_add(&e, SLICE("ip"), order[i], &reason) != ERR_NONE ||
+            quota_entity_add(&own, SLICE("ip"), address, &reason) != ERR_NONE)
             return limit;
         limit.rate = rate_of(img, quota_entity_encode(&e, arena), QUOTA_CONNECTION);
         limit.who = quota_entity_encode(&own, arena);

@@ -25,18 +25,6 @@
 #include "proto/base/log_levels.h"
 #include "proto/base/logging.h"
 
-static enum error_code refuse(char reason[200], enum error_code code, const char *fmt, ...)
-    PRINTF(3, 4);
-
-static enum error_code refuse(char reason[200], enum error_code code, const char *fmt, ...)
-{
-    va_list args;
-    va_start(args, fmt);
-    vsnprintf(reason, 200, fmt, args);
-    va_end(args);
-    return code;
-}
-
 bool config_is_only_stored(struct slice name)
 {
     for (enum config_key key = CONFIG_SR_URL; key <= CONFIG_SR_KEY_PASSWORD; key++)
@@ -83,23 +71,23 @@ static bool has_twice(const struct config_change *c)
     return twice;
 }
 
-static enum error_code check_ops(const struct config_change *c, char reason[200])
+static enum error_code check_ops(const struct config_change *c, struct reason *reason)
 {
     if (has_twice(c))
-        return refuse(reason, ERR_INVALID_REQUEST, "Error due to duplicate config keys");
+        return reason_refuse(reason, ERR_INVALID_REQUEST, "Error due to duplicate config keys");
     for (int32_t i = 0; i < c->ops_count; i++) {
         const struct command_config_op *op = &c->ops[i];
         if (op->operation < CONFIG_SET || op->operation > CONFIG_SUBTRACT)
-            return refuse(reason, ERR_INVALID_REQUEST, "Unknown operation type id %d",
-                          op->operation);
+            return reason_refuse(reason, ERR_INVALID_REQUEST, "Unknown operation type id %d",
+                                 op->operation);
         if (op->operation != CONFIG_DELETE && slice_is_null(op->value))
-            return refuse(reason, ERR_INVALID_REQUEST, "Null value not supported for : %.*s",
-                          (int)MIN(op->name.size, 150), (const char *)op->name.data);
+            return reason_refuse(reason, ERR_INVALID_REQUEST, "Null value not supported for : %.*s",
+                                 (int)MIN(op->name.size, 150), (const char *)op->name.data);
     }
     return ERR_NONE;
 }
 
-static enum error_code check_own_id(struct request *req, struct slice name, char reason[200])
+static enum error_code check_own_id(struct request *req, struct slice name, struct reason *reason)
 {
     char own[16];
     snprintf(own, sizeof(own), "%d", req->parts->self->id);
@@ -107,27 +95,29 @@ static enum error_code check_own_id(struct request *req, struct slice name, char
         return ERR_NONE;
     for (size_t i = 0; i < name.size; i++)
         if (name.data[i] < '0' || name.data[i] > '9')
-            return refuse(reason, ERR_INVALID_REQUEST,
-                          "Node id must be an integer, but it is: %.*s", (int)MIN(name.size, 100),
-                          (const char *)name.data);
-    return refuse(reason, ERR_INVALID_REQUEST,
-                  "Unexpected broker id, expected %d, but received %.*s", req->parts->self->id,
-                  (int)MIN(name.size, 100), (const char *)name.data);
+            return reason_refuse(reason, ERR_INVALID_REQUEST,
+                                 "Node id must be an integer, but it is: %.*s",
+                                 (int)MIN(name.size, 100), (const char *)name.data);
+    return reason_refuse(reason, ERR_INVALID_REQUEST,
+                         "Unexpected broker id, expected %d, but received %.*s",
+                         req->parts->self->id, (int)MIN(name.size, 100), (const char *)name.data);
 }
 
 /* The controller elects leaders by the cluster's min.insync.replicas (KIP-966). So the cluster's
  * value must always exist, and a broker must not have its own. */
 static enum error_code check_min_isr(const struct config_change *c,
-                                     const struct command_config_op *op, char reason[200])
+                                     const struct command_config_op *op, struct reason *reason)
 {
     if (!slice_equals_text(op->name, "min.insync.replicas"))
         return ERR_NONE;
     if (c->name.size > 0)
-        return refuse(reason, ERR_INVALID_CONFIG,
-                      "Broker-level min.insync.replicas cannot be altered while ELR is enabled.");
+        return reason_refuse(
+            reason, ERR_INVALID_CONFIG,
+            "Broker-level min.insync.replicas cannot be altered while ELR is enabled.");
     if (op->operation == CONFIG_DELETE)
-        return refuse(reason, ERR_INVALID_CONFIG,
-                      "Cluster-level min.insync.replicas cannot be removed while ELR is enabled.");
+        return reason_refuse(
+            reason, ERR_INVALID_CONFIG,
+            "Cluster-level min.insync.replicas cannot be removed while ELR is enabled.");
     return ERR_NONE;
 }
 
@@ -141,7 +131,7 @@ static void warn_of_unclean(const struct config_change *c, const struct command_
 }
 
 /* Refuses a rate that is not a number, because replica_throttle.c would read it as "no limit". */
-static enum error_code check_rate(const struct command_config_op *op, char reason[200])
+static enum error_code check_rate(const struct command_config_op *op, struct reason *reason)
 {
     static const char *const RATES[] = {"leader.replication.throttled.rate",
                                         "follower.replication.throttled.rate"};
@@ -152,9 +142,10 @@ static enum error_code check_rate(const struct command_config_op *op, char reaso
         return ERR_NONE;
     for (size_t i = 0; i < ARRAY_COUNT(RATES); i++)
         if (slice_equals_text(op->name, RATES[i]))
-            return refuse(reason, ERR_INVALID_REQUEST,
-                          "Invalid value %.*s for configuration %s: it has to be a number of bytes",
-                          (int)MIN(op->value.size, 40), (const char *)op->value.data, RATES[i]);
+            return reason_refuse(
+                reason, ERR_INVALID_REQUEST,
+                "Invalid value %.*s for configuration %s: it has to be a number of bytes",
+                (int)MIN(op->value.size, 40), (const char *)op->value.data, RATES[i]);
     return ERR_NONE;
 }
 
@@ -167,17 +158,18 @@ static bool begins_with(struct slice name, const char *prefix)
 /* Refuses some of Kafka's settings that have no effect here: classes for Java, and SASL settings
  * that are not for one broker. */
 static enum error_code check_foreign(const struct config_change *c, struct slice name,
-                                     char reason[200])
+                                     struct reason *reason)
 {
     if (slice_equals_text(name, "metric.reporters") ||
         slice_equals_text(name, "principal.builder.class"))
-        return refuse(reason, ERR_INVALID_REQUEST,
-                      "%.*s names a Java class, which Millrace cannot load", (int)name.size,
-                      (const char *)name.data);
+        return reason_refuse(reason, ERR_INVALID_REQUEST,
+                             "%.*s names a Java class, which Millrace cannot load", (int)name.size,
+                             (const char *)name.data);
     if (c->name.size == 0 &&
         (begins_with(name, "sasl.kerberos.") || begins_with(name, "sasl.login.refresh.")))
-        return refuse(reason, ERR_INVALID_REQUEST, "%.*s can only be set for a single broker",
-                      (int)MIN(name.size, 100), (const char *)name.data);
+        return reason_refuse(reason, ERR_INVALID_REQUEST,
+                             "%.*s can only be set for a single broker", (int)MIN(name.size, 100),
+                             (const char *)name.data);
     if (config_is_only_stored(name))
         LOG_WARN("a stored setting has no effect",
                  "key=" SLICE_FMT " right=\"set it in the node's file, and restart the node\"",
@@ -186,14 +178,14 @@ static enum error_code check_foreign(const struct config_change *c, struct slice
 }
 
 static enum error_code check_broker(struct request *req, const struct config_change *c,
-                                    char reason[200])
+                                    struct reason *reason)
 {
     enum error_code err = c->name.size > 0 ? check_own_id(req, c->name, reason) : ERR_NONE;
     for (int32_t i = 0; err == ERR_NONE && i < c->ops_count; i++) {
         if (!config_is_dynamic(c->ops[i].name))
-            return refuse(reason, ERR_INVALID_REQUEST,
-                          "Cannot update these configs dynamically: [%.*s]",
-                          (int)MIN(c->ops[i].name.size, 120), (const char *)c->ops[i].name.data);
+            return reason_refuse(
+                reason, ERR_INVALID_REQUEST, "Cannot update these configs dynamically: [%.*s]",
+                (int)MIN(c->ops[i].name.size, 120), (const char *)c->ops[i].name.data);
         if (c->ops[i].operation == CONFIG_SET &&
             server_config_check_named(c->ops[i].name, c->ops[i].value, reason) != ERR_NONE)
             return ERR_INVALID_REQUEST;
@@ -217,29 +209,29 @@ static enum error_code check_broker(struct request *req, const struct config_cha
 }
 
 static enum error_code check_loggers(struct request *req, const struct config_change *c,
-                                     char reason[200])
+                                     struct reason *reason)
 {
     if (c->replace_all)
-        return refuse(reason, ERR_INVALID_REQUEST, "AlterConfigs does not set log levels");
+        return reason_refuse(reason, ERR_INVALID_REQUEST, "AlterConfigs does not set log levels");
     enum error_code err = check_own_id(req, c->name, reason);
     for (int32_t i = 0; err == ERR_NONE && i < c->ops_count; i++) {
         const struct command_config_op *op = &c->ops[i];
         if (!log_levels_has(op->name))
-            return refuse(reason, ERR_INVALID_CONFIG, "Logger %.*s does not exist!",
-                          (int)MIN(op->name.size, 100), (const char *)op->name.data);
+            return reason_refuse(reason, ERR_INVALID_CONFIG, "Logger %.*s does not exist!",
+                                 (int)MIN(op->name.size, 100), (const char *)op->name.data);
         if (op->operation == CONFIG_DELETE && !slice_equal(op->name, LOG_ROOT))
             continue;
         if (op->operation == CONFIG_DELETE)
-            return refuse(reason, ERR_INVALID_REQUEST,
-                          "Removing the log level of the root logger is not allowed");
+            return reason_refuse(reason, ERR_INVALID_REQUEST,
+                                 "Removing the log level of the root logger is not allowed");
         if (op->operation != CONFIG_SET)
-            return refuse(reason, ERR_INVALID_REQUEST,
-                          "APPEND and SUBTRACT are not allowed for log levels");
+            return reason_refuse(reason, ERR_INVALID_REQUEST,
+                                 "APPEND and SUBTRACT are not allowed for log levels");
         if (log_level_read(op->value) < 0)
-            return refuse(reason, ERR_INVALID_CONFIG,
-                          "Cannot set the log level of %.*s to a value that is none of "
-                          "TRACE, DEBUG, INFO, WARN, ERROR, FATAL, OFF",
-                          SLICE_ARG(op->name));
+            return reason_refuse(reason, ERR_INVALID_CONFIG,
+                                 "Cannot set the log level of %.*s to a value that is none of "
+                                 "TRACE, DEBUG, INFO, WARN, ERROR, FATAL, OFF",
+                                 SLICE_ARG(op->name));
     }
     return err;
 }
@@ -251,16 +243,17 @@ static void set_loggers(const struct config_change *c)
 }
 
 static enum error_code check_topic(struct request *req, const struct config_change *c,
-                                   char reason[200])
+                                   struct reason *reason)
 {
     if (c->name.size == 0)
-        return refuse(reason, ERR_INVALID_REQUEST, "Default topic resources are not allowed.");
+        return reason_refuse(reason, ERR_INVALID_REQUEST,
+                             "Default topic resources are not allowed.");
     if (!topic_name_valid(c->name))
-        return refuse(reason, ERR_INVALID_TOPIC_EXCEPTION, "The topic's name is not legal");
+        return reason_refuse(reason, ERR_INVALID_TOPIC_EXCEPTION, "The topic's name is not legal");
     if (image_find_topic(req->image, c->name) != nullptr)
         return ERR_NONE;
-    return refuse(reason, ERR_UNKNOWN_TOPIC_OR_PARTITION, "The topic '%.*s' does not exist.",
-                  (int)MIN(c->name.size, 150), (const char *)c->name.data);
+    return reason_refuse(reason, ERR_UNKNOWN_TOPIC_OR_PARTITION, "The topic '%.*s' does not exist.",
+                         (int)MIN(c->name.size, 150), (const char *)c->name.data);
 }
 
 static struct alter_resource narrow(const struct config_change *c)
@@ -273,14 +266,14 @@ static struct alter_resource narrow(const struct config_change *c)
 }
 
 static enum error_code check_group(struct request *req, const struct config_change *c,
-                                   char reason[200])
+                                   struct reason *reason)
 {
     struct alter_resource change = narrow(c);
     enum error_code err = config_check_group(req->parts->config, req->image, &change, reason);
     return err == ERR_NONE ? config_check_letters(req, c, reason) : err;
 }
 
-static enum error_code check_client_metrics(const struct config_change *c, char reason[200])
+static enum error_code check_client_metrics(const struct config_change *c, struct reason *reason)
 {
     enum error_code err = ERR_NONE;
     for (int32_t i = 0; err == ERR_NONE && i < c->ops_count; i++)
@@ -289,13 +282,14 @@ static enum error_code check_client_metrics(const struct config_change *c, char 
     return err;
 }
 
-static enum error_code check(struct request *req, const struct config_change *c, char reason[200])
+static enum error_code check(struct request *req, const struct config_change *c,
+                             struct reason *reason)
 {
     enum error_code err = check_ops(c, reason);
     if (err != ERR_NONE)
         return err;
     if (req->image == nullptr)
-        return refuse(reason, ERR_NOT_CONTROLLER, "The cluster is not formed yet");
+        return reason_refuse(reason, ERR_NOT_CONTROLLER, "The cluster is not formed yet");
     switch (c->type) {
     case CONFIG_RESOURCE_TOPIC:
         return check_topic(req, c, reason);
@@ -308,10 +302,10 @@ static enum error_code check(struct request *req, const struct config_change *c,
         if (c->name.size > 0)
             return c->type == RESOURCE_GROUP ? check_group(req, c, reason)
                                              : check_client_metrics(c, reason);
-        return refuse(reason, ERR_INVALID_REQUEST, "Default %s resources are not allowed.",
-                      c->type == RESOURCE_GROUP ? "group" : "client metrics");
+        return reason_refuse(reason, ERR_INVALID_REQUEST, "Default %s resources are not allowed.",
+                             c->type == RESOURCE_GROUP ? "group" : "client metrics");
     default:
-        return refuse(reason, ERR_INVALID_REQUEST, "Unknown resource type %d", c->type);
+        return reason_refuse(reason, ERR_INVALID_REQUEST, "Unknown resource type %d", c->type);
     }
 }
 
@@ -333,7 +327,8 @@ static bool is_wide(const struct config_change *c)
 
 /* Checks the change against the metadata. Kafka answers a broker's invalid value with
  * INVALID_REQUEST (KAFKA-13609). */
-static enum error_code try_now(struct request *req, const struct config_change *c, char reason[200])
+static enum error_code try_now(struct request *req, const struct config_change *c,
+                               struct reason *reason)
 {
     enum error_code err;
     struct alter_configs all = wide(c);
@@ -352,13 +347,13 @@ static enum error_code try_now(struct request *req, const struct config_change *
  * which is set in this process. Returns false if the change has to be submitted. */
 static bool settle(struct request *req, const struct config_change *c, bool validate_only)
 {
-    char reason[200] = "";
+    struct reason reason = {};
     bool loggers = c->type == CONFIG_RESOURCE_BROKER_LOGGER;
-    enum error_code err = check(req, c, reason);
+    enum error_code err = check(req, c, &reason);
     if (err == ERR_NONE && !loggers)
-        err = try_now(req, c, reason);
+        err = try_now(req, c, &reason);
     *c->error_code = (int16_t)err;
-    *c->message = reason[0] != '\0' ? arena_text(&req->arena, reason) : SLICE_NULL;
+    *c->message = reason.text[0] != '\0' ? arena_text(&req->arena, reason.text) : SLICE_NULL;
     if (err == ERR_NONE && loggers && !validate_only)
         set_loggers(c);
     return err != ERR_NONE || loggers || validate_only;

@@ -137,7 +137,7 @@ static const char *right_lacking(struct request *req, const struct config_change
 }
 
 enum error_code config_check_letters(struct request *req, const struct config_change *c,
-                                     char reason[200])
+                                     struct reason *reason)
 {
     thread_assert(&NET);
     struct alter_resource change;
@@ -146,6 +146,6 @@ enum error_code config_check_letters(struct request *req, const struct config_ch
         return owner_change(req, c, &change)
                    ? metadata_check_alter_resource(req->image, &change, reason)
                    : ERR_NONE;
-    snprintf(reason, 200, "To set up these dead letters, you need %s", lacks);
-    return ERR_TOPIC_AUTHORIZATION_FAILED;
+    return reason_refuse(reason, ERR_TOPIC_AUTHORIZATION_FAILED,
+                         "To set up these dead letters, you need %s", lacks);
 }

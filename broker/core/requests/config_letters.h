@@ -9,12 +9,13 @@
 #pragma once
 
 #include "broker/core/requests/config_change.h"
+#include "proto/reason.h"
 
 /* Checks a change of a group's settings. One that names no other topic for the letters, and does
  * not switch copies on, needs no right. ERR_TOPIC_AUTHORIZATION_FAILED with a sentence in
  * reason. */
 enum error_code config_check_letters(struct request *req, const struct config_change *c,
-                                     char reason[200]);
+                                     struct reason *reason);
 /* Encodes the command that has to go before a checked change of a group, if there is one. */
 void config_letters_note_owner(struct request *req, const struct config_change *c,
                                struct buffer *command);

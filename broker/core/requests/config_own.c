@@ -21,17 +21,17 @@ bool config_is_own(struct slice name)
 }
 
 enum error_code config_check_voters(const struct config_change *c,
-                                    const struct command_config_op *op, char reason[200])
+                                    const struct command_config_op *op, struct reason *reason)
 {
     int digit = op->value.size == 1 ? op->value.data[0] - '0' : 0;
     if (!slice_equal(op->name, VOTERS_COUNT) ||
         (c->name.size == 0 && op->operation == CONFIG_SET && digit > 0 && digit % 2 == 1 &&
          digit <= VOTERS_COUNT_MAX))
         return ERR_NONE;
-    snprintf(reason, 200,
-             SLICE_FMT " is a setting of the whole cluster: an odd number from 1 to %d, always",
-             SLICE_ARG(VOTERS_COUNT), VOTERS_COUNT_MAX);
-    return ERR_INVALID_REQUEST;
+    return reason_refuse(reason, ERR_INVALID_REQUEST,
+                         SLICE_FMT
+                         " is a setting of the whole cluster: an odd number from 1 to %d, always",
+                         SLICE_ARG(VOTERS_COUNT), VOTERS_COUNT_MAX);
 }
 
 void config_change_note_choice(struct request *req, struct config_change *c)

@@ -8,12 +8,13 @@
 #pragma once
 
 #include "broker/core/requests/config_change.h"
+#include "proto/reason.h"
 
 bool config_is_own(struct slice name);
 
 /* Checks a new number of voters. Any other setting passes. */
 enum error_code config_check_voters(const struct config_change *c,
-                                    const struct command_config_op *op, char reason[200]);
+                                    const struct command_config_op *op, struct reason *reason);
 
 /* Adds VOTERS_CHOSEN to a checked change that sets the number of voters. */
 void config_change_note_choice(struct request *req, struct config_change *c);

@@ -6,6 +6,7 @@
 #include "broker/observe/events/from_log.h"
 #include "proto/base/map.h"
 #include "proto/base/work_queue.h"
+#include "proto/reason.h"
 #include "replication/tier/reader.h"
 
 struct lost_topic {
@@ -80,7 +81,7 @@ void ownership_status(struct tiers *t, struct tiers_status *out) HOLDS(t->lock);
 /* The hooks in topic_tier.c, metrics_tier.c and why_tier.c. */
 enum error_code topic_tier_check(const struct services *s, const struct image *img,
                                  const struct image_topic *before, const struct image_topic *topic,
-                                 char reason[200]);
+                                 struct reason *reason);
 void metrics_tier_print(const struct services *from, struct exposition *e);
 extern const struct log_rule TIER_LOG_EVENTS[];
 void tier_replica_facts(void *tiers, struct node_facts_replica *out);

@@ -13,13 +13,12 @@ struct check {
     const struct image *img;
     const struct image_topic *topic; /* only its name and its settings */
     const char *failure;             /* why the store fails for this broker; "": it does not */
-    char *reason;
+    struct reason *reason;
 };
 
 static enum error_code refuse(const struct check *k, const char *sentence)
 {
-    snprintf(k->reason, 200, "%s", sentence);
-    return ERR_INVALID_CONFIG;
+    return reason_refuse(k->reason, ERR_INVALID_CONFIG, "%s", sentence);
 }
 
 static int64_t number(const struct check *k, const char *name, const char *unit)
@@ -37,17 +36,16 @@ static enum error_code check_limits(const struct check *k, const char *unit)
     long long lag = number(k, "remote.copy.lag.", unit);
     local = local == -2 ? whole : local;
     if (whole >= 0 && (local < 0 || local > whole))
-        snprintf(k->reason, 200, "local.retention.%s (%lld) keeps more than retention.%s (%lld)",
-                 unit, local, unit, whole);
+        reason_set(k->reason, "local.retention.%s (%lld) keeps more than retention.%s (%lld)", unit,
+                   local, unit, whole);
     else if (local != whole && number(k, "remote.log.copy.disable", "") != 0)
-        snprintf(k->reason, 200,
-                 "With remote.log.copy.disable=true, local.retention.%s has to be -2 or the same "
-                 "as retention.%s",
-                 unit, unit);
+        reason_set(k->reason,
+                   "With remote.log.copy.disable=true, local.retention.%s has to be -2 or the same "
+                   "as retention.%s",
+                   unit, unit);
     else if (local >= 0 && lag > local)
-        snprintf(k->reason, 200,
-                 "remote.copy.lag.%s (%lld) is larger than local.retention.%s (%lld)", unit, lag,
-                 unit, local);
+        reason_set(k->reason, "remote.copy.lag.%s (%lld) is larger than local.retention.%s (%lld)",
+                   unit, lag, unit, local);
     else
         return ERR_NONE;
     return ERR_INVALID_CONFIG;
@@ -61,16 +59,14 @@ static enum error_code check_switching_on(const struct check *k)
                          "remote.log.storage.system.enable=true and remote.storage.url");
     if (level_of(k->img) < LEVEL_TIERS)
         return refuse(k, "Tiered storage needs a finished upgrade: run `millrace cluster upgrade`");
-    if (slice_is_null(image_tier_store(k->img)) && k->failure[0] != '\0') {
-        snprintf(k->reason, 200, "The store fails: %.180s", k->failure);
-        return ERR_INVALID_CONFIG;
-    }
+    if (slice_is_null(image_tier_store(k->img)) && k->failure[0] != '\0')
+        return reason_refuse(k->reason, ERR_INVALID_CONFIG, "The store fails: %.180s", k->failure);
     if (slice_is_null(image_tier_store(k->img)))
         return refuse(k, "No broker has reached the store yet: `millrace events` names the cause");
     struct slice rule = SLICE("");
     enum error_code err =
         topic_allows(topic_kind_of_name(k->topic->name), TOPIC_ENABLE_TIER, &rule);
-    snprintf(k->reason, 200, SLICE_FMT, SLICE_ARG(rule));
+    reason_set(k->reason, SLICE_FMT, SLICE_ARG(rule));
     return err;
 }
 
@@ -105,7 +101,7 @@ static enum error_code check(const struct check *k, const struct image_topic *be
 
 enum error_code topic_tier_check(const struct services *s, const struct image *img,
                                  const struct image_topic *before, const struct image_topic *topic,
-                                 char reason[200])
+                                 struct reason *reason)
 {
     struct tiers_status store;
     tiers_status(s->subsystems->tier, &store);

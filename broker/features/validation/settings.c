@@ -59,15 +59,15 @@ bool validation_is_switch(struct slice name, struct slice value)
 /* A leader with older software would accept every record. */
 static enum error_code check_topic(const struct services *services, const struct image *img,
                                    const struct image_topic *before,
-                                   const struct image_topic *topic, char reason[200])
+                                   const struct image_topic *topic, struct reason *reason)
 {
     (void)services;
     if (level_of(img) >= LEVEL_VALIDATION || !validation_is_on(topic) || validation_is_on(before))
         return ERR_NONE;
-    snprintf(reason, 200,
-             "Schema validation needs " LEVEL_FEATURE " %d. Run `millrace cluster upgrade` first.",
-             LEVEL_VALIDATION);
-    return ERR_INVALID_CONFIG;
+    return reason_refuse(reason, ERR_INVALID_CONFIG,
+                         "Schema validation needs " LEVEL_FEATURE
+                         " %d. Run `millrace cluster upgrade` first.",
+                         LEVEL_VALIDATION);
 }
 
 const struct subsystem VALIDATION_SUBSYSTEM = {.check_topic = check_topic};

@@ -18,7 +18,7 @@ enum match { MATCH_EXACT, MATCH_DEFAULT, MATCH_ANY };
 /* --- Describe --- */
 
 static enum error_code component_check(const struct describe_client_quotas_request *in, int index,
-                                       char reason[200])
+                                       struct reason *reason)
 {
     const struct describe_client_quotas_component *c = &in->components[index];
     const char *wrong = nullptr;
@@ -34,18 +34,16 @@ static enum error_code component_check(const struct describe_client_quotas_reque
         wrong = "unknown match type";
     else if ((c->match_type == MATCH_EXACT) == slice_is_null(c->match))
         wrong = "an exact match needs a name, and other match types must not have one";
-    if (wrong != nullptr) {
-        snprintf(reason, 200, "Invalid quota filter: %s", wrong);
-        return ERR_INVALID_REQUEST;
-    }
+    if (wrong != nullptr)
+        return reason_refuse(reason, ERR_INVALID_REQUEST, "Invalid quota filter: %s", wrong);
     if (!known)
-        snprintf(reason, 200, "Custom entity type '%.*s' not supported",
-                 (int)MIN(c->entity_type.size, 100), (const char *)c->entity_type.data);
+        reason_set(reason, "Custom entity type '%.*s' not supported",
+                   (int)MIN(c->entity_type.size, 100), (const char *)c->entity_type.data);
     return known ? ERR_NONE : ERR_UNSUPPORTED_VERSION;
 }
 
 static enum error_code filter_check(const struct describe_client_quotas_request *in,
-                                    char reason[200])
+                                    struct reason *reason)
 {
     bool ip = false;
     for (int i = 0; i < in->components_count; i++) {
@@ -56,8 +54,8 @@ static enum error_code filter_check(const struct describe_client_quotas_request 
     }
     if (!ip || in->components_count == 1)
         return ERR_NONE;
-    snprintf(reason, 200, "Invalid quota filter: ip cannot be combined with user or client-id");
-    return ERR_INVALID_REQUEST;
+    return reason_refuse(reason, ERR_INVALID_REQUEST,
+                         "Invalid quota filter: ip cannot be combined with user or client-id");
 }
 
 static bool matches(const struct describe_client_quotas_request *in, const struct quota_entity *e)
@@ -98,13 +96,13 @@ static void entry_fill(struct request *req, const struct quota_entity *e,
 HANDLER(describe_client_quotas)
 {
     thread_assert(&NET);
-    char reason[200] = "";
-    enum error_code err = filter_check(in, reason);
+    struct reason reason = {};
+    enum error_code err = filter_check(in, &reason);
     const struct image_resources *rs = req->image ? req->image->resources : nullptr;
     int count = rs != nullptr ? rs->count : 0;
     if (err != ERR_NONE) {
         out->error_code = (int16_t)err;
-        out->error_message = arena_text(&req->arena, reason);
+        out->error_message = arena_text(&req->arena, reason.text);
         out->entries_count = -1;
         request_reply(req);
         return;
@@ -122,7 +120,7 @@ HANDLER(describe_client_quotas)
 /* --- Alter --- */
 
 static enum error_code entity_of(const struct alter_client_quotas_entry *in, struct quota_entity *e,
-                                 char reason[200])
+                                 struct reason *reason)
 {
     *e = (struct quota_entity){0};
     for (int i = 0; i < in->entity_count; i++) {
@@ -136,7 +134,7 @@ static enum error_code entity_of(const struct alter_client_quotas_entry *in, str
 
 static enum error_code op_of(struct request *req, const struct quota_entity *e,
                              const struct alter_client_quotas_op *in, struct command_config_op *op,
-                             char reason[200])
+                             struct reason *reason)
 {
     *op = (struct command_config_op){.name = in->key, .operation = CONFIG_DELETE};
     enum error_code err = quota_value_check(e, in->key, in->remove ? 1 : in->value, reason);
@@ -147,10 +145,9 @@ static enum error_code op_of(struct request *req, const struct quota_entity *e,
     return err;
 }
 
-static enum error_code refuse_twice(const char *what, char reason[200])
+static enum error_code refuse_twice(const char *what, struct reason *reason)
 {
-    snprintf(reason, 200, "Duplicate %s in the request", what);
-    return ERR_INVALID_REQUEST;
+    return reason_refuse(reason, ERR_INVALID_REQUEST, "Duplicate %s in the request", what);
 }
 
 static bool any_key_twice(const struct alter_client_quotas_entry *in)
@@ -171,15 +168,15 @@ static void entities_note(struct request *req, const struct alter_client_quotas_
 {
     FOR_EACH (entry, in->entries, in->entries_count) {
         struct quota_entity e;
-        char reason[200];
-        if (entity_of(entry, &e, reason) == ERR_NONE)
+        struct reason reason;
+        if (entity_of(entry, &e, &reason) == ERR_NONE)
             named_note(entities, quota_entity_encode(&e, &req->arena));
     }
 }
 
 static enum error_code command_of(struct request *req, const struct alter_client_quotas_entry *in,
                                   const struct map *entities, struct alter_resource *c,
-                                  char reason[200])
+                                  struct reason *reason)
 {
     struct quota_entity e;
     enum error_code err = entity_of(in, &e, reason);
@@ -221,13 +218,13 @@ HANDLER(alter_client_quotas)
     for (int i = 0; i < in->entries_count; i++) {
         struct alter_client_quotas_entry_result *o = &out->entries[i];
         struct alter_resource c;
-        char reason[200] = "";
+        struct reason reason = {};
         entity_copy(req, &in->entries[i], o);
         o->error_code = (int16_t)refusal;
         if (refusal == ERR_NONE)
-            o->error_code = (int16_t)command_of(req, &in->entries[i], &entities, &c, reason);
+            o->error_code = (int16_t)command_of(req, &in->entries[i], &entities, &c, &reason);
         if (o->error_code != ERR_NONE) {
-            o->error_message = arena_text(&req->arena, reason);
+            o->error_message = arena_text(&req->arena, reason.text);
             continue;
         }
         if (in->validate_only)

@@ -24,7 +24,7 @@ static bool votes(const struct node *node, int32_t node_id)
 }
 
 /* A voter can leave only if another live node, which does not vote yet, can replace it. */
-static enum error_code check_vote(struct request *req, int32_t node_id, char reason[200])
+static enum error_code check_vote(struct request *req, int32_t node_id, struct reason *reason)
 {
     struct quorum_member *members = arena_need(&req->arena, sizeof(*members) * QUORUM_MEMBERS_MAX);
     int count = quorum_members(req->node->quorum, members, QUORUM_MEMBERS_MAX);
@@ -37,20 +37,18 @@ static enum error_code check_vote(struct request *req, int32_t node_id, char rea
     }
     if (!votes(req->node, node_id) || able > 0 || voters > voters_wanted(req->image))
         return ERR_NONE;
-    snprintf(reason, 200,
-             "Broker %d is one of %d voters of the quorum, and no other broker can replace it as a "
-             "voter. Add a broker first, or reduce the number of voters (millrace cluster voters).",
-             node_id, voters);
-    return ERR_INVALID_REQUEST;
+    return reason_refuse(
+        reason, ERR_INVALID_REQUEST,
+        "Broker %d is one of %d voters of the quorum, and no other broker can replace it as a "
+        "voter. Add a broker first, or reduce the number of voters (millrace cluster voters).",
+        node_id, voters);
 }
 
 static enum error_code check(struct request *req, const struct drain_broker_request *in,
-                             char reason[200])
+                             struct reason *reason)
 {
-    if (in->watch && !drain_is_wanted(req->image, in->broker_id)) {
-        snprintf(reason, 200, "The drain was canceled.");
-        return ERR_INVALID_REQUEST;
-    }
+    if (in->watch && !drain_is_wanted(req->image, in->broker_id))
+        return reason_refuse(reason, ERR_INVALID_REQUEST, "The drain was canceled.");
     enum error_code err = drain_check(req->image, in->broker_id, reason);
     return err == ERR_NONE ? check_vote(req, in->broker_id, reason) : err;
 }
@@ -98,7 +96,7 @@ HANDLER(drain_broker)
     thread_assert(&NET);
     if (access_refuses(req, ACL_CLUSTER, ACL_CLUSTER_NAME, ACL_ALTER, &out->error_code))
         return;
-    char reason[200] = "";
+    struct reason reason = {};
     const struct image *img = req->image;
     bool registered = img != nullptr && is_registered(req, in->broker_id);
     bool wanted = img != nullptr && drain_is_wanted(img, in->broker_id);
@@ -114,7 +112,7 @@ HANDLER(drain_broker)
     else if (!known && !wanted)
         err = ERR_BROKER_ID_NOT_REGISTERED;
     else if (known && !in->cancel)
-        err = check(req, in, reason);
+        err = check(req, in, &reason);
     if (err != ERR_NONE && request_catch_up(req)) /* a successor may just have joined */
         return;
     out->unregistered = !known;
@@ -127,9 +125,9 @@ HANDLER(drain_broker)
         return;
     }
     out->error_code = (int16_t)err;
-    if (reason[0] != '\0')
+    if (reason.text[0] != '\0')
         out->error_message =
-            arena_printf(&req->arena, "%s%s", reason,
+            arena_printf(&req->arena, "%s%s", reason.text,
                          wanted ? " (The drain goes on when it can. --cancel ends it.)" : "");
     request_reply(req);
 }

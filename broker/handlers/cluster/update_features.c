@@ -24,25 +24,23 @@ static int8_t type_of(const struct request *req, const struct update_features_fe
     return u->allow_downgrade ? SAFE_DOWNGRADE : UPGRADE;
 }
 
-static enum error_code refuse(char reason[200], const struct update_features_feature_update *u,
+static enum error_code refuse(struct reason *reason, const struct update_features_feature_update *u,
                               const char *why)
 {
-    snprintf(reason, 200, "Invalid update version %d for feature %.*s. %s", u->max_version_level,
-             (int)MIN(u->feature.size, 80), (const char *)u->feature.data, why);
-    return ERR_INVALID_UPDATE_VERSION;
+    return reason_refuse(reason, ERR_INVALID_UPDATE_VERSION,
+                         "Invalid update version %d for feature %.*s. %s", u->max_version_level,
+                         (int)MIN(u->feature.size, 80), (const char *)u->feature.data, why);
 }
 
-static enum error_code check(struct request *req, int index, char reason[200])
+static enum error_code check(struct request *req, int index, struct reason *reason)
 {
     const struct update_features_request *in = req->in;
     const struct update_features_feature_update *u = &in->feature_updates[index];
     const struct feature *f = feature_find(u->feature);
     int8_t type = type_of(req, u);
     for (int i = 0; i < index; i++)
-        if (slice_equal(in->feature_updates[i].feature, u->feature)) {
-            snprintf(reason, 200, "A feature is named twice");
-            return ERR_INVALID_REQUEST;
-        }
+        if (slice_equal(in->feature_updates[i].feature, u->feature))
+            return reason_refuse(reason, ERR_INVALID_REQUEST, "A feature is named twice");
     if (f == nullptr)
         return refuse(reason, u, "This cluster does not support the feature.");
     if (u->max_version_level < f->min || u->max_version_level > f->max) {
@@ -126,8 +124,8 @@ struct survey {
     struct request *req;
     int level;
     struct quorum_status status;
-    int silent;       /* voters */
-    char reason[200]; /* "": the level may be raised */
+    int silent;           /* voters */
+    struct reason reason; /* "": the level may be raised */
 };
 
 static void controller_answered(void *arg, int32_t node_id, int err, const void *response)
@@ -135,14 +133,14 @@ static void controller_answered(void *arg, int32_t node_id, int err, const void 
     struct survey *s = arg;
     int known = err == 0 ? versions_level(response) : 0;
     if (known > 0 && known < s->level && node_only_votes(s->req->image, node_id))
-        snprintf(s->reason, sizeof(s->reason),
-                 "Node %d knows the levels only up to %d. Install the new version there, and "
-                 "restart it.",
-                 node_id, known);
+        reason_set(&s->reason,
+                   "Node %d knows the levels only up to %d. Install the new version there, and "
+                   "restart it.",
+                   node_id, known);
     else if (known == 0 && quorum_status_votes(&s->status, node_id) &&
              2 * ++s->silent >= s->status.voters_count)
-        snprintf(s->reason, sizeof(s->reason),
-                 "Too few voters have told their version. Node %d does not answer.", node_id);
+        reason_set(&s->reason, "Too few voters have told their version. Node %d does not answer.",
+                   node_id);
 }
 
 static void all_answered(void *arg)
@@ -150,7 +148,8 @@ static void all_answered(void *arg)
     thread_assert(&NET);
     const struct survey *s = arg;
     if (request_unhold(s->req))
-        conclude(s->req, s->reason[0] != '\0' ? ERR_INVALID_UPDATE_VERSION : ERR_NONE, s->reason);
+        conclude(s->req, s->reason.text[0] != '\0' ? ERR_INVALID_UPDATE_VERSION : ERR_NONE,
+                 s->reason.text);
 }
 
 static void controllers_ask(struct request *req, int level) ON(NET)
@@ -175,16 +174,16 @@ static void controllers_ask(struct request *req, int level) ON(NET)
 HANDLER(update_features)
 {
     thread_assert(&NET);
-    char reason[200] = "";
+    struct reason reason = {};
     int level = 0;
     enum error_code err = req->image == nullptr ? ERR_NOT_CONTROLLER : ERR_NONE;
     for (int i = 0; err == ERR_NONE && i < in->feature_updates_count; i++) {
-        err = check(req, i, reason);
+        err = check(req, i, &reason);
         if (slice_equals_text(in->feature_updates[i].feature, LEVEL_FEATURE))
             level = in->feature_updates[i].max_version_level;
     }
     if (err == ERR_NONE && level > level_of(req->image))
         controllers_ask(req, level);
     else
-        conclude(req, err, reason);
+        conclude(req, err, reason.text);
 }

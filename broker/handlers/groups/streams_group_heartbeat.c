@@ -100,15 +100,15 @@ static void create(struct request *req, struct submissions *all, int32_t i)
     FOR_EACH (config, info->topic_configs, info->topic_configs_count)
         c.configs[c.configs_count++] =
             (struct image_config){config->key, config_value_trim(config->value)};
-    char reason[200] = "";
-    s->errors[i] = (int16_t)metadata_check_create_topic(req->image, &c, reason);
+    struct reason reason = {};
+    s->errors[i] = (int16_t)metadata_check_create_topic(req->image, &c, &reason);
     if (s->errors[i] == ERR_NONE)
         s->errors[i] =
-            (int16_t)subsystems_check_create(req->parts->services, req->image, &c, reason);
+            (int16_t)subsystems_check_create(req->parts->services, req->image, &c, &reason);
     if (s->errors[i] == ERR_NONE)
         s->errors[i] = (int16_t)request_count_partitions(req, 0, c.partitions);
     if (s->errors[i] != ERR_NONE) {
-        s->messages[i] = arena_text(&req->arena, reason);
+        s->messages[i] = arena_text(&req->arena, reason.text);
         return;
     }
     submissions_add_custom(req, all, COMMAND(create_topic, &c), submitted, &s->beat.missing[i]);

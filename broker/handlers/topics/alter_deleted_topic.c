@@ -71,7 +71,7 @@ static enum error_code check_readers(struct request *req, const struct deleted_t
 }
 
 static enum error_code check_undelete(struct request *req, struct undelete_topic *c,
-                                      char reason[200]) ON(NET)
+                                      struct reason *reason) ON(NET)
 {
     const struct alter_deleted_topic_request *in = req->in;
     const struct image_topic *other =
@@ -88,14 +88,14 @@ static void undelete(struct request *req, const struct deleted_topic *row) ON(NE
     struct alter_deleted_topic_response *out = req->out;
     struct counted_topic *topic = arena_need(&req->arena, sizeof(*topic));
     struct undelete_topic *c = req->state = arena_need(&req->arena, sizeof(*c));
-    char reason[200] = "";
+    struct reason reason = {};
     *c = (struct undelete_topic){
         .topic_id = row->id, .deleted_index = row->deleted_index, .name = next_name(req->in)};
     if (level_of(req->image) >= LEVEL_RETENTION_FROM)
         c->retention_from_ms = self_wall_ms(&req->node->self);
     topic->row = row;
-    enum error_code err = check_undelete(req, c, reason);
-    struct slice message = slice_from_text(reason);
+    enum error_code err = check_undelete(req, c, &reason);
+    struct slice message = slice_from_text(reason.text);
     if (err == ERR_NONE && access_is_checked(req))
         err = check_readers(req, row, c->name, &message);
     out->replaced_id = c->replaced.topic_id;

@@ -11,14 +11,14 @@
  * the partition already. The metadata itself has no such rule, because draining and balancing must
  * still be able to move the other replicas. */
 static enum error_code check_cordons(const struct image *img, const struct alter_reassignment *c,
-                                     char reason[200])
+                                     struct reason *reason)
 {
     for (int32_t i = 0; i < c->replicas_count; i++) {
         if (placement_allows(img, c->replicas[i]))
             continue;
-        snprintf(reason, 200, "The assignment names broker %d, whose log dirs are all cordoned",
-                 c->replicas[i]);
-        return ERR_INVALID_REPLICA_ASSIGNMENT;
+        return reason_refuse(reason, ERR_INVALID_REPLICA_ASSIGNMENT,
+                             "The assignment names broker %d, whose log dirs are all cordoned",
+                             c->replicas[i]);
     }
     return ERR_NONE;
 }
@@ -36,14 +36,15 @@ static void one_alter(struct request *req, struct submissions *all, struct slice
         .replicas_count = in->replicas_count,
         .allow_factor_change = whole->allow_replication_factor_change,
     };
-    char reason[200] = "";
-    enum error_code err = metadata_check_alter_reassignment(req->image, &c, reason);
+    struct reason reason = {};
+    enum error_code err = metadata_check_alter_reassignment(req->image, &c, &reason);
     if (err == ERR_NONE)
-        err = check_cordons(req->image, &c, reason);
+        err = check_cordons(req->image, &c, &reason);
     o->partition_index = in->partition_index;
     o->error_code = (int16_t)err;
     if (err != ERR_NONE) {
-        o->error_message = reason[0] != '\0' ? arena_text(&req->arena, reason) : SLICE_NULL;
+        o->error_message =
+            reason.text[0] != '\0' ? arena_text(&req->arena, reason.text) : SLICE_NULL;
         return;
     }
     struct buffer command = {0};

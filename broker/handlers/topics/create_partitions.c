@@ -33,7 +33,7 @@ static bool settle_early(struct request *req, const struct map *named,
 {
     thread_assert(&NET);
     const struct create_partitions_request *in = req->in;
-    char reason[200] = "";
+    struct reason reason = {};
     if (named_twice(named, c->topic)) {
         o->error_code = ERR_INVALID_REQUEST;
         o->error_message = SLICE("Duplicate topic name.");
@@ -41,7 +41,7 @@ static bool settle_early(struct request *req, const struct map *named,
     }
     enum error_code err = req->image == nullptr
                               ? ERR_NOT_CONTROLLER
-                              : metadata_check_create_partitions(req->image, c, reason);
+                              : metadata_check_create_partitions(req->image, c, &reason);
     if (err == ERR_NONE) {
         const struct image_topic *t = image_find_topic(req->image, c->topic);
         err = request_count_partitions(req, STRICT_VERSION, c->count - t->partitions_count);
@@ -49,8 +49,8 @@ static bool settle_early(struct request *req, const struct map *named,
     o->error_code = (int16_t)err;
     if (err == ERR_THROTTLING_QUOTA_EXCEEDED)
         o->error_message = QUOTA_EXCEEDED;
-    else if (reason[0] != '\0')
-        o->error_message = arena_text(&req->arena, reason);
+    else if (reason.text[0] != '\0')
+        o->error_message = arena_text(&req->arena, reason.text);
     return err != ERR_NONE || in->validate_only;
 }
 

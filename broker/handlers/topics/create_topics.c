@@ -132,11 +132,11 @@ static bool settle_early(struct request *req, const struct map *named, const str
         (int16_t)topic_allows(topic_kind_of_name(c->name), TOPIC_CREATE, &o->error_message);
     if (o->error_code != ERR_NONE)
         return true;
-    char reason[200] = "";
-    o->error_code = (int16_t)metadata_check_create_topic(req->image, c, reason);
+    struct reason reason = {};
+    o->error_code = (int16_t)metadata_check_create_topic(req->image, c, &reason);
     if (o->error_code == ERR_NONE)
         o->error_code =
-            (int16_t)subsystems_check_create(req->parts->services, req->image, c, reason);
+            (int16_t)subsystems_check_create(req->parts->services, req->image, c, &reason);
     if (o->error_code == ERR_NONE)
         o->error_code = (int16_t)request_count_partitions(req, STRICT_VERSION,
                                                           MAX(c->partitions, c->assignments_count));
@@ -145,7 +145,7 @@ static bool settle_early(struct request *req, const struct map *named, const str
     if (o->error_code != ERR_NONE) {
         o->error_message = o->error_code == ERR_THROTTLING_QUOTA_EXCEEDED
                                ? QUOTA_EXCEEDED
-                               : arena_text(&req->arena, reason);
+                               : arena_text(&req->arena, reason.text);
         return true;
     }
     bool assigned = c->assignments_count > 0;

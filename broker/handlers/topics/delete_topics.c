@@ -99,11 +99,11 @@ static void delete_one(struct request *req, struct submissions *all, const struc
     if (o->error_code == ERR_NONE)
         o->error_code =
             (int16_t)topic_allows(topic_kind_of(topic), TOPIC_DELETE, &o->error_message);
-    char reason[200];
+    struct reason reason;
     if (o->error_code == ERR_NONE &&
-        metadata_check_delete_topic(req->image, topic, reason) != ERR_NONE) {
+        metadata_check_delete_topic(req->image, topic, &reason) != ERR_NONE) {
         o->error_code = ERR_TOPIC_DELETION_DISABLED;
-        o->error_message = arena_printf(&req->arena, "%s", reason);
+        o->error_message = arena_printf(&req->arena, "%s", reason.text);
     }
     if (o->error_code == ERR_NONE)
         o->error_code =

@@ -116,13 +116,13 @@ enum error_code why_broker(struct why *w, int32_t id)
 static void moves_tell(struct why *w, int32_t id, int32_t left)
 {
     int moving = 0;
-    char reason[200];
+    struct reason reason;
     why_say(w, WHY_FACT, "Broker %d is being drained, and has %s left.", id,
             why_counted(w, left, "replica"));
     why_cite(w, (struct why_filter){.kinds = "drain"}, 1);
-    bool possible = drain_check(w->img, id, reason) == ERR_NONE;
+    bool possible = drain_check(w->img, id, &reason) == ERR_NONE;
     if (!possible)
-        why_say(w, WHY_PROBLEM, "The drain cannot finish. %s.", reason);
+        why_say(w, WHY_PROBLEM, "The drain cannot finish. %s.", reason.text);
     FOR_EACH (topic, w->img->topics, w->img->topics_count) {
         for (int32_t i = 0; i < (*topic)->partitions_count; i++) {
             const struct image_partition *p = &(*topic)->partitions[i];
@@ -146,14 +146,14 @@ enum error_code why_drain(struct why *w, int32_t id)
     bool registered = image_find_broker(w->img, id) != nullptr,
          wanted = drain_is_wanted(w->img, id);
     int32_t left = drain_left(w->img, id);
-    char reason[200];
+    struct reason reason;
     if (!registered && !wanted && left == 0 && !node_only_votes(w->img, id))
         return ERR_BROKER_ID_NOT_REGISTERED;
     if (!wanted) {
         why_say(w, WHY_FACT, "Broker %d is not being drained. It has %s.", id,
                 why_counted(w, left, "replica"));
-        if (drain_check(w->img, id, reason) != ERR_NONE)
-            why_say(w, WHY_FACT, "A drain would be refused. %s.", reason);
+        if (drain_check(w->img, id, &reason) != ERR_NONE)
+            why_say(w, WHY_FACT, "A drain would be refused. %s.", reason.text);
     } else if (left > 0) {
         moves_tell(w, id, left);
     } else if (!registered && !w->votes) {

@@ -193,9 +193,9 @@ void node_react(struct node *node, const struct partition_effects *fx)
         return;
     for (int i = 0; i < to->isr_count; i++)
         members[i] = (struct command_isr_member){to->isr[i], to->broker_epochs[i]};
-    enum error_code err = (void)SUBMIT(node->c, alter_partition, alter_partition, node->id,
-                                       node->broker_epoch, TOPIC_ID, 0, to->leader_epoch,
-                                       to->partition_epoch, members, to->isr_count, to->verdict);
+    enum error_code err =
+        SUBMIT(node->c, alter_partition, alter_partition, node->id, node->broker_epoch, TOPIC_ID, 0,
+               to->leader_epoch, to->partition_epoch, members, to->isr_count, to->verdict);
     struct node *last = &node->c->nodes[to->isr[to->isr_count - 1]];
     if (err != ERR_NONE) {
         partition_proposal_failed(node->p, to, err, node->w->now_ms);

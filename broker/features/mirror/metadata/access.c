@@ -181,16 +181,17 @@ static void entry_follow(struct mirror_task *task, const struct describe_client_
                          struct map *there)
 {
     struct quota_entity entity = {0};
-    char reason[200];
+    struct reason reason;
     enum error_code err = ERR_NONE;
     for (int32_t i = 0; i < entry->entity_count && err == ERR_NONE; i++)
         err = quota_entity_add(&entity, entry->entity[i].entity_type, entry->entity[i].entity_name,
-                               reason);
+                               &reason);
     if (err == ERR_NONE)
-        err = quota_entity_check(&entity, reason);
+        err = quota_entity_check(&entity, &reason);
     FOR_EACH (it, entry->values, entry->values_count) {
-        if (err != ERR_NONE || quota_value_check(&entity, it->key, it->value, reason) != ERR_NONE) {
-            task_note(task, "A quota is not valid here: %s", reason);
+        if (err != ERR_NONE ||
+            quota_value_check(&entity, it->key, it->value, &reason) != ERR_NONE) {
+            task_note(task, "A quota is not valid here: %s", reason.text);
             continue;
         }
         struct slice name = quota_entity_encode(&entity, &task->arena);

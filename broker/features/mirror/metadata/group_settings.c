@@ -20,7 +20,7 @@ static bool group_follow(struct mirror_task *task, const struct describe_configs
     struct alter_resource c = {RESOURCE_GROUP, group, true,
                                TASK_ARRAY(task, struct command_config_op, source->configs_count),
                                0};
-    char reason[200];
+    struct reason reason;
     if (source->error_code != ERR_NONE)
         return task_denied(task, source->error_code,
                            (const char *)arena_printf(
@@ -30,9 +30,9 @@ static bool group_follow(struct mirror_task *task, const struct describe_configs
     FOR_EACH (it, source->configs, source->configs_count) {
         if (it->config_source != CONFIG_SOURCE_GROUP || slice_is_null(it->value))
             continue;
-        if (resource_config_check(RESOURCE_GROUP, it->name, it->value, reason) != ERR_NONE) {
+        if (resource_config_check(RESOURCE_GROUP, it->name, it->value, &reason) != ERR_NONE) {
             task_note(task, "A setting of group " SLICE_FMT " is not valid here: %s",
-                      SLICE_ARG(group), reason);
+                      SLICE_ARG(group), reason.text);
             continue;
         }
         wanted[c.ops_count] = (struct image_config){it->name, it->value};

@@ -46,10 +46,10 @@ void tier_settings_add(struct mirror_task *task, const struct describe_configs_r
     struct tier_wish w = wish_of(source);
     struct create_topic c = {source->resource_name, .configs = configs,
                              .configs_count = *count + w.count};
-    char reason[200];
+    struct reason reason;
     memcpy(configs + *count, w.configs, sizeof(*configs) * (size_t)w.count);
-    if (w.count > 0 && subsystems_check_create(task->parts, task->img, &c, reason) != ERR_NONE) {
-        refusal_tell(task, c.name, reason);
+    if (w.count > 0 && subsystems_check_create(task->parts, task->img, &c, &reason) != ERR_NONE) {
+        refusal_tell(task, c.name, reason.text);
         w.count = 0;
     }
     *count += w.count;
@@ -66,7 +66,7 @@ void tier_settings_follow(struct mirror_task *task, const struct image_topic *to
                  noted = ledger_get(task, LEDGER_TIER, topic->name);
     struct command_config_op ops[TIER_SETTINGS];
     struct alter_configs c = {topic->name, .ops = ops, .ops_count = TIER_SETTINGS};
-    char reason[200];
+    struct reason reason;
     if (task->dry || w.count == 0 || slice_equal(hash, noted))
         return;
     for (int i = 0; i < TIER_SETTINGS; i++) {
@@ -80,8 +80,8 @@ void tier_settings_follow(struct mirror_task *task, const struct image_topic *to
     }
     bool is_own = slice_is_null(noted) && !topic_mirror_partition(topic, 0).cuts &&
                   !slice_is_null(image_topic_config(topic, TIER_ENABLE));
-    if (!is_own && subsystems_check_alter(task->parts, task->img, &c, reason) != ERR_NONE) {
-        refusal_tell(task, topic->name, reason);
+    if (!is_own && subsystems_check_alter(task->parts, task->img, &c, &reason) != ERR_NONE) {
+        refusal_tell(task, topic->name, reason.text);
         return;
     }
     if (!is_own)

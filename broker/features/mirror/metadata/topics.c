@@ -102,7 +102,7 @@ static bool create_all(struct mirror_task *task, const struct metadata_topic_res
     for (int32_t i = 0; i < count && known; i++) {
         struct mirror_topic c = command_of(task, sources[i]);
         struct uuid *id = &c.create.topic_id;
-        char reason[200];
+        struct reason reason;
         all = all && settings[i] != nullptr;
         if (settings[i] == nullptr)
             continue;
@@ -110,9 +110,9 @@ static bool create_all(struct mirror_task *task, const struct metadata_topic_res
             image_keeps_topic(task->img, *id))
             *id = rng_system_uuid();
         c.create.configs = settings_wanted(task, nullptr, settings[i], &c.create.configs_count);
-        if (metadata_check_create_topic(task->img, &c.create, reason) != ERR_NONE)
+        if (metadata_check_create_topic(task->img, &c.create, &reason) != ERR_NONE)
             all = task_problem(task, "Topic " SLICE_FMT " cannot be created here: %s",
-                               SLICE_ARG(names[i]), reason);
+                               SLICE_ARG(names[i]), reason.text);
         else if (!task->dry)
             submit(task, &c, "create topic");
     }

@@ -124,10 +124,10 @@ static bool tier_check(struct mirror_task *task, const struct image_topic *topic
 
 bool cuts_can_set_aside(const struct mirror_task *task, const struct image_topic *topic)
 {
-    char reason[200];
+    struct reason reason;
     return level_of(task->img) >= LEVEL_UNDELETE &&
            config_number(task->parts->config, CONFIG_DELETE_TOPICS) &&
-           metadata_check_delete_topic(task->img, topic, reason) == ERR_NONE;
+           metadata_check_delete_topic(task->img, topic, &reason) == ERR_NONE;
 }
 
 static bool anew_tell(struct mirror_task *task, const struct image_topic *topic, int64_t removed,

@@ -56,7 +56,7 @@ static bool commit(struct round *r, struct buffer *command)
     r->stuck = err == ERR_POLICY_VIOLATION;
     return (err == ERR_NONE && !r->task->canceled) ||
            task_problem(r->task, "Could not copy the schemas: %s.",
-                        err != ERR_NONE ? pending.reason : "the mirror stops");
+                        err != ERR_NONE ? pending.reason.text : "the mirror stops");
 }
 
 static struct subject_seen seen(const struct round *r, struct slice subject)

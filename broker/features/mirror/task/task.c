@@ -470,7 +470,7 @@ static void commands_await(struct mirror_task *task)
 {
     FOR_EACH (s, task->submitted.items, task->submitted.count)
         if (quorum_wait(&(*s)->pending) != ERR_NONE)
-            refused(task, *s, (*s)->pending.reason);
+            refused(task, *s, (*s)->pending.reason.text);
     vec_clear(&task->submitted);
 }
 

@@ -64,7 +64,7 @@ static void office_post(struct letters_office *o);
 /* --- What letters wait for --- */
 
 /* "" if they wait for nothing. */
-static void reason_set(struct letters *l, const char *reason)
+static void wait_tell(struct letters *l, const char *reason)
 {
     int64_t now_ms = clock_monotonic_ms();
     mutex_lock(&l->office->lock);
@@ -92,7 +92,7 @@ static void large_tell(struct letters *l, const struct letters_target *t)
              ". Raise its max.message.bytes from %d to %lld.",
              (long long)first.range.first_offset, SLICE_ARG(t->topic), t->bytes_max,
              (long long)l->large_bytes);
-    reason_set(l, reason);
+    wait_tell(l, reason);
 }
 
 /* --- Commands --- */
@@ -216,7 +216,7 @@ static void batch_stored(struct letters *l)
     }
     batch_drop(l);
     if (l->large.count == 0)
-        reason_set(l, "");
+        wait_tell(l, "");
     l->retry_ms = 0;
 }
 
@@ -235,7 +235,7 @@ static void answered(void *arg, const struct store_shares_response *out)
         snprintf(reason, sizeof(reason),
                  "Partition %d of the topic for dead letters has not stored them: " SLICE_FMT ".",
                  l->in.partition, SLICE_ARG(cause));
-        reason_set(l, reason);
+        wait_tell(l, reason);
         if (!error_is_retriable(err))
             batch_give_up(l);
     }
@@ -250,7 +250,7 @@ static void built(void *arg)
     if (l->build_err != ERR_NONE) {
         snprintf(reason, sizeof(reason), "A record cannot be read for its copy: %s.",
                  state_error_text(l->build_err));
-        reason_set(l, reason);
+        wait_tell(l, reason);
         batch_drop(l);
     } else if (l->batch.too_large) {
         struct span span = {.range = l->batch.ranges.items[0]};
@@ -332,7 +332,7 @@ static void letters_skip(struct letters *l)
         ranges_erase(&l->todo, s.range.first_offset, s.range.end_offset);
         l->archived(l->arg, s.range.first_offset, s.range.end_offset, false);
     }
-    reason_set(l, "");
+    wait_tell(l, "");
     list_remove(&l->link);
 }
 
@@ -357,7 +357,7 @@ static void letters_run(struct letters *l, const struct image *img) ON(NET)
     else if (t.way == LETTERS_NONE)
         letters_skip(l);
     else
-        reason_set(l, t.reason);
+        wait_tell(l, t.reason);
 }
 
 struct letters *letters_new(struct letters_office *o, const struct state_key *key,

@@ -43,11 +43,11 @@ static void missing(const struct config *c, const struct image *img, bool create
 {
     struct image_config setting;
     struct create_topic command = creation(c, img, out->topic, (struct uuid){{1}}, &setting);
-    char refusal[200] = "";
+    struct reason refusal = {};
     if (!create) {
         WAIT(out, "does not exist. Create it with %s=true", ENABLE);
-    } else if (metadata_check_create_topic(img, &command, refusal) != ERR_NONE) {
-        WAIT(out, "cannot be created: %s", refusal);
+    } else if (metadata_check_create_topic(img, &command, &refusal) != ERR_NONE) {
+        WAIT(out, "cannot be created: %s", refusal.text);
     } else {
         WAIT(out, "is %s", "being created");
         out->way = LETTERS_CREATE;

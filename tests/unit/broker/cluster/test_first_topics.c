@@ -15,11 +15,11 @@ static enum first_topic_step decide(const struct image *img, const char *entry,
     struct first_topic topic;
     struct image_config config;
     struct config c;
-    char reason[200] = "";
+    struct reason reason = {};
     config_init(&c);
     assert_int_equal(first_topic_next(&list, &topic), 1);
-    enum first_topic_step step = first_topic_decide(&c, img, &topic, &config, command, reason);
-    assert_int_equal(step == FIRST_TOPIC_WAIT, *reason != '\0');
+    enum first_topic_step step = first_topic_decide(&c, img, &topic, &config, command, &reason);
+    assert_int_equal(step == FIRST_TOPIC_WAIT, *reason.text != '\0');
     config_deinit(&c);
     return step;
 }

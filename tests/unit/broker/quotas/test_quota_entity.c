@@ -2,11 +2,11 @@
 #include "broker/core/quotas/quota_entity.h"
 #include "tests/unit/unit.h"
 
-static char reason[200];
+static struct reason reason;
 
 static enum error_code add(struct quota_entity *e, const char *type, struct slice name)
 {
-    return quota_entity_add(e, slice_from_text(type), name, reason);
+    return quota_entity_add(e, slice_from_text(type), name, &reason);
 }
 
 TEST(a_name_is_the_same_whatever_order_its_parts_came_in)
@@ -58,17 +58,17 @@ TEST(names_that_were_never_made_are_refused)
 TEST(wrong_entities_are_refused)
 {
     struct quota_entity e = {0};
-    assert_int_equal(quota_entity_check(&e, reason), ERR_INVALID_REQUEST);
+    assert_int_equal(quota_entity_check(&e, &reason), ERR_INVALID_REQUEST);
     assert_int_equal(add(&e, "what", SLICE("x")), ERR_INVALID_REQUEST);
     assert_int_equal(add(&e, "ip", SLICE("")), ERR_INVALID_REQUEST);
     assert_int_equal(add(&e, "ip", SLICE("no address")), ERR_NONE);
-    assert_int_equal(quota_entity_check(&e, reason), ERR_INVALID_REQUEST);
+    assert_int_equal(quota_entity_check(&e, &reason), ERR_INVALID_REQUEST);
     e = (struct quota_entity){0};
     assert_int_equal(add(&e, "ip", SLICE("::1")), ERR_NONE);
-    assert_int_equal(quota_entity_check(&e, reason), ERR_NONE);
+    assert_int_equal(quota_entity_check(&e, &reason), ERR_NONE);
     assert_int_equal(add(&e, "ip", SLICE("::1")), ERR_INVALID_REQUEST);
     assert_int_equal(add(&e, "user", SLICE("x")), ERR_NONE);
-    assert_int_equal(quota_entity_check(&e, reason), ERR_INVALID_REQUEST);
+    assert_int_equal(quota_entity_check(&e, &reason), ERR_INVALID_REQUEST);
 }
 
 TEST(a_quota_fits_its_entity_and_its_type)
@@ -78,13 +78,13 @@ TEST(a_quota_fits_its_entity_and_its_type)
     assert_int_equal(add(&ip, "ip", SLICE_NULL), ERR_NONE);
     struct slice rate = SLICE("producer_byte_rate"), share = SLICE("request_percentage");
     struct slice connections = SLICE("connection_creation_rate");
-    assert_int_equal(quota_value_check(&user, rate, 5, reason), ERR_NONE);
-    assert_int_equal(quota_value_check(&user, rate, 5.5, reason), ERR_INVALID_REQUEST);
-    assert_int_equal(quota_value_check(&user, rate, 0, reason), ERR_INVALID_REQUEST);
-    assert_int_equal(quota_value_check(&user, rate, 1e30, reason), ERR_INVALID_REQUEST);
-    assert_int_equal(quota_value_check(&user, share, 5.5, reason), ERR_NONE);
-    assert_int_equal(quota_value_check(&user, share, 0.0 / 0.0, reason), ERR_INVALID_REQUEST);
-    assert_int_equal(quota_value_check(&user, connections, 5, reason), ERR_INVALID_REQUEST);
-    assert_int_equal(quota_value_check(&ip, connections, 5, reason), ERR_NONE);
-    assert_int_equal(quota_value_check(&ip, rate, 5, reason), ERR_INVALID_REQUEST);
+    assert_int_equal(quota_value_check(&user, rate, 5, &reason), ERR_NONE);
+    assert_int_equal(quota_value_check(&user, rate, 5.5, &reason), ERR_INVALID_REQUEST);
+    assert_int_equal(quota_value_check(&user, rate, 0, &reason), ERR_INVALID_REQUEST);
+    assert_int_equal(quota_value_check(&user, rate, 1e30, &reason), ERR_INVALID_REQUEST);
+    assert_int_equal(quota_value_check(&user, share, 5.5, &reason), ERR_NONE);
+    assert_int_equal(quota_value_check(&user, share, 0.0 / 0.0, &reason), ERR_INVALID_REQUEST);
+    assert_int_equal(quota_value_check(&user, connections, 5, &reason), ERR_INVALID_REQUEST);
+    assert_int_equal(quota_value_check(&ip, connections, 5, &reason), ERR_NONE);
+    assert_int_equal(quota_value_check(&ip, rate, 5, &reason), ERR_INVALID_REQUEST);
 }

@@ -494,9 +494,9 @@ static void want_drain(struct kit *k, int32_t node_id, bool wanted)
 TEST(a_drained_broker_gives_everything_away_and_gets_nothing)
 {
     struct kit k;
-    char reason[200];
+    struct reason reason;
     begin(&k, 4, 12);
-    assert_int_equal(drain_check(kit_image(&k), 4, reason), ERR_NONE);
+    assert_int_equal(drain_check(kit_image(&k), 4, &reason), ERR_NONE);
     want_drain(&k, 4, true);
     for (int round = 0; drain_left(kit_image(&k), 4) > 0; round++) {
         assert_true(round < 50);
@@ -518,29 +518,30 @@ TEST(a_drained_broker_gives_everything_away_and_gets_nothing)
 TEST(drain_is_refused_where_the_rest_cannot_carry_it)
 {
     struct kit k;
-    char reason[200];
+    struct reason reason;
     begin(&k, 4, 12);
     assert_int_equal(KIT_FENCE(&k, 1), ERR_NONE);
-    assert_int_equal(drain_check(kit_image(&k), 4, reason), ERR_INVALID_REPLICATION_FACTOR);
-    assert_non_null(strstr(reason, "without broker 4 there are only 2 brokers"));
-    assert_non_null(strstr(reason, "for them: broker 1 is down"));
+    assert_int_equal(drain_check(kit_image(&k), 4, &reason), ERR_INVALID_REPLICATION_FACTOR);
+    assert_non_null(strstr(reason.text, "without broker 4 there are only 2 brokers"));
+    assert_non_null(strstr(reason.text, "for them: broker 1 is down"));
     assert_int_equal(KIT_UNFENCE(&k, 1), ERR_NONE);
     want_drain(&k, 3, true);
-    assert_int_equal(drain_check(kit_image(&k), 4, reason), ERR_INVALID_REPLICATION_FACTOR);
-    assert_non_null(strstr(reason, "for them: broker 3 is being drained"));
+    assert_int_equal(drain_check(kit_image(&k), 4, &reason), ERR_INVALID_REPLICATION_FACTOR);
+    assert_non_null(strstr(reason.text, "for them: broker 3 is being drained"));
     kit_deinit(&k);
 }
 
 TEST(drain_is_refused_where_only_the_dead_broker_has_the_data)
 {
     struct kit k;
-    char reason[200];
+    struct reason reason;
     begin(&k, 4, 1);
     assert_int_equal(kit_topic_on(&k, "alone", "1", (const int32_t[]){4}, 1), ERR_NONE);
-    assert_int_equal(drain_check(kit_image(&k), 4, reason), ERR_NONE);
+    assert_int_equal(drain_check(kit_image(&k), 4, &reason), ERR_NONE);
     assert_int_equal(KIT_FENCE(&k, 4), ERR_NONE);
-    assert_int_equal(drain_check(kit_image(&k), 4, reason), ERR_LEADER_NOT_AVAILABLE);
-    assert_non_null(strstr(reason, "Partition 0 of topic alone can be copied from broker 4 only"));
+    assert_int_equal(drain_check(kit_image(&k), 4, &reason), ERR_LEADER_NOT_AVAILABLE);
+    assert_non_null(
+        strstr(reason.text, "Partition 0 of topic alone can be copied from broker 4 only"));
     kit_deinit(&k);
 }
 

@@ -314,8 +314,8 @@ static enum error_code set(struct kit *k, int8_t kind, const char *name, struct 
                                    value};
     struct alter_resource c = {
         .kind = kind, .name = slice_from_text(name), .ops = &op, .ops_count = 1};
-    char reason[200];
-    enum error_code err = metadata_check_alter_resource(kit_image(k), &c, reason);
+    struct reason reason;
+    enum error_code err = metadata_check_alter_resource(kit_image(k), &c, &reason);
     return err == ERR_NONE ? KIT_RUN(k, alter_resource, &c) : err;
 }
 

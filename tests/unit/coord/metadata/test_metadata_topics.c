@@ -193,8 +193,8 @@ static enum error_code alter(struct kit *k, const char *name, enum config_operat
 {
     struct command_config_op one = {slice_from_text(name), (int8_t)op, slice_from_text(value)};
     struct alter_configs c = {.topic = SLICE("t"), .ops = &one, .ops_count = 1};
-    char reason[200];
-    enum error_code err = metadata_check_alter_configs(kit_image(k), &c, reason);
+    struct reason reason;
+    enum error_code err = metadata_check_alter_configs(kit_image(k), &c, &reason);
     return err == ERR_NONE ? KIT_RUN(k, alter_configs, &c) : err;
 }
 
@@ -256,8 +256,8 @@ TEST(settings_are_set_deleted_appended_and_subtracted)
     struct create_topic bad = topic("u");
     struct image_config config = {SLICE("retention.ms"), SLICE("x")};
     bad.configs = &config, bad.configs_count = 1;
-    char reason[200];
-    assert_int_equal(metadata_check_create_topic(kit_image(&k), &bad, reason), ERR_INVALID_CONFIG);
+    struct reason reason;
+    assert_int_equal(metadata_check_create_topic(kit_image(&k), &bad, &reason), ERR_INVALID_CONFIG);
     kit_deinit(&k);
 }
 
@@ -297,8 +297,8 @@ TEST(a_value_comes_from_the_nearest_layer)
     assert_true(slice_equals_text(layers[3].value, "7200000"));
     assert_int_equal(layers[4].source, CONFIG_SOURCE_DEFAULT);
     op.value = SLICE("x");
-    char reason[200];
-    assert_int_equal(metadata_check_alter_configs(img, &c, reason), ERR_INVALID_CONFIG);
+    struct reason reason;
+    assert_int_equal(metadata_check_alter_configs(img, &c, &reason), ERR_INVALID_CONFIG);
     kit_deinit(&k);
 }
 
@@ -319,13 +319,13 @@ TEST(settings_that_only_newer_software_knows_are_kept)
 
 TEST(the_table_is_sorted_and_its_defaults_are_right)
 {
-    char reason[200];
+    struct reason reason;
     int kafkas = 0;
     for (int i = 0; i < topic_configs_count; i++) {
         const struct topic_config *config = &topic_configs[i];
         assert_ptr_equal(topic_config_find(slice_from_text(config->name)), config);
-        assert_int_equal(topic_config_check(config, slice_from_text(config->default_value), reason),
-                         ERR_NONE);
+        assert_int_equal(
+            topic_config_check(config, slice_from_text(config->default_value), &reason), ERR_NONE);
         kafkas += !config->ours;
     }
     assert_int_equal(kafkas, 37);
@@ -335,9 +335,9 @@ TEST(the_table_is_sorted_and_its_defaults_are_right)
     assert_int_equal(unit, 3600000);
     const struct topic_config *throttled =
         topic_config_find(SLICE("leader.replication.throttled.replicas"));
-    assert_int_equal(topic_config_check(throttled, SLICE("0:1,1:2"), reason), ERR_NONE);
-    assert_int_equal(topic_config_check(throttled, SLICE("0:1,x"), reason), ERR_INVALID_CONFIG);
+    assert_int_equal(topic_config_check(throttled, SLICE("0:1,1:2"), &reason), ERR_NONE);
+    assert_int_equal(topic_config_check(throttled, SLICE("0:1,x"), &reason), ERR_INVALID_CONFIG);
     const struct topic_config *ratio = topic_config_find(SLICE("min.cleanable.dirty.ratio"));
-    assert_int_equal(topic_config_check(ratio, SLICE("1.5"), reason), ERR_INVALID_CONFIG);
-    assert_int_equal(topic_config_check(ratio, SLICE("nan"), reason), ERR_INVALID_CONFIG);
+    assert_int_equal(topic_config_check(ratio, SLICE("1.5"), &reason), ERR_INVALID_CONFIG);
+    assert_int_equal(topic_config_check(ratio, SLICE("nan"), &reason), ERR_INVALID_CONFIG);
 }

@@ -478,7 +478,7 @@ TEST(pending_commands_get_their_own_results)
     quorum_begin(q, COMMAND(allocate_producer_ids, &ids), WAIT_MS, &good);
     quorum_begin(q, COMMAND(delete_topic, &nothing), WAIT_MS, &bad);
     assert_int_equal(quorum_wait(&bad), ERR_UNKNOWN_TOPIC_ID);
-    assert_string_not_equal(bad.reason, "");
+    assert_string_not_equal(bad.reason.text, "");
     assert_int_equal(quorum_wait(&good), ERR_NONE);
     assert_int_equal(allocate(&c.nodes[0]), first + 4 * block); /* the one without done() counts */
     cluster_deinit(&c);
