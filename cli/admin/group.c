@@ -2,24 +2,24 @@
 #include "cli/admin/group.h"
 
 #include "proto/base/clock.h"
+#include "proto/base/order.h"
+#include "proto/base/search.h"
 #include "proto/client/streams_view.h"
+
+static int part_compare(const struct group_part *it, struct slice topic, int32_t partition)
+{
+    return slice_compare(it->topic, topic) ?: ORDER(it->partition, partition);
+}
 
 struct group_part *group_part(struct group *g, struct slice topic, int32_t partition)
 {
-    size_t from = 0, to = g->parts.count;
-    while (from < to) {
-        size_t middle = (from + to) / 2;
-        struct group_part *it = &g->parts.items[middle];
-        int order = slice_compare(it->topic, topic);
-        order = order != 0 ? order : (it->partition > partition) - (it->partition < partition);
-        if (order == 0)
-            return it;
-        *(order < 0 ? &from : &to) = order < 0 ? middle + 1 : middle;
-    }
+    size_t at = SEARCH(i, g->parts.count, part_compare(&g->parts.items[i], topic, partition) < 0);
+    if (at < g->parts.count && part_compare(&g->parts.items[at], topic, partition) == 0)
+        return &g->parts.items[at];
     struct group_part new = {
         .topic = topic, .partition = partition, .committed = -1, .end = -1, .first = -1};
-    vec_insert(&g->parts, from, new);
-    return &g->parts.items[from];
+    vec_insert(&g->parts, at, new);
+    return &g->parts.items[at];
 }
 
 /* --- members --- */

@@ -10,6 +10,7 @@
 #include "coord/image/image_internal.h"
 #include "coord/image/image_resources.h"
 #include "proto/base/order.h"
+#include "proto/base/search.h"
 
 /* Most preferred leaderships that change in one round. They copy nothing. */
 constexpr int LEADS_MAX = 50;
@@ -58,15 +59,7 @@ void balance_sizes_deinit(struct balance_sizes *sizes)
 size_t balance_sizes_find(const struct balance_sizes *sizes, struct uuid topic_id)
 {
     struct balance_size wanted = {.topic_id = topic_id};
-    size_t low = 0, high = sizes->list.count;
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        if (by_topic(&sizes->list.items[middle], &wanted) < 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    return SEARCH(i, sizes->list.count, by_topic(&sizes->list.items[i], &wanted) < 0);
 }
 
 /* Each replica reports its own size, and a replica that is behind reports less. So the largest size

@@ -11,6 +11,7 @@
 #include "coord/image/image_tier.h"
 #include "proto/base/check.h"
 #include "proto/base/map.h"
+#include "proto/base/search.h"
 #include "proto/base/thread.h"
 #include "proto/base/vec.h"
 
@@ -58,16 +59,7 @@ static void refs_take(atomic_int *refs)
 /* The position of `name`, or the position to insert it at. */
 static int configs_position(const struct image_config *configs, int count, struct slice name)
 {
-    int low = 0;
-    int high = count;
-    while (low < high) {
-        int middle = (low + high) / 2;
-        if (slice_compare(configs[middle].name, name) < 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    return SEARCH(i, count, slice_compare(configs[i].name, name) < 0);
 }
 
 struct slice configs_find(const struct image_config *configs, int count, struct slice name)
@@ -375,30 +367,13 @@ static int broker_position(const struct image *img, int32_t node_id)
 
 int32_t image_topic_position(const struct image *img, struct slice name)
 {
-    int32_t low = 0;
-    int32_t high = img->topics_count;
-    while (low < high) {
-        int32_t middle = low + (high - low) / 2;
-        if (slice_compare(img->topics[middle]->name, name) < 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    return SEARCH(i, img->topics_count, slice_compare(img->topics[i]->name, name) < 0);
 }
 
 static int32_t topic_id_position(const struct image *img, struct uuid id)
 {
-    int32_t low = 0;
-    int32_t high = img->topics_count;
-    while (low < high) {
-        int32_t middle = low + (high - low) / 2;
-        if (memcmp(img->topics_by_id[middle]->id.bytes, id.bytes, sizeof(id.bytes)) < 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    return SEARCH(i, img->topics_count,
+                  memcmp(img->topics_by_id[i]->id.bytes, id.bytes, sizeof(id.bytes)) < 0);
 }
 
 void image_put_broker(struct image *img, struct image_broker *b)

@@ -6,6 +6,7 @@
 
 #include "coord/image/image_internal.h"
 #include "proto/base/check.h"
+#include "proto/base/search.h"
 #include "proto/base/vec.h"
 
 struct image_resources *image_resources_ref(struct image_resources *rs)
@@ -34,17 +35,10 @@ void image_resources_unref(struct image_resources *rs)
 /* The position of the resource, or the position to insert it at. */
 static int position(const struct image_resources *rs, int8_t kind, struct slice name)
 {
-    int low = 0;
-    int high = rs != nullptr ? rs->count : 0;
-    while (low < high) {
-        int middle = (low + high) / 2;
-        const struct image_resource *r = &rs->items[middle];
-        if (r->kind < kind || (r->kind == kind && slice_compare(r->name, name) < 0))
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    if (rs == nullptr)
+        return 0;
+    return SEARCH(i, rs->count,
+                  (rs->items[i].kind - kind ?: slice_compare(rs->items[i].name, name)) < 0);
 }
 
 static bool is_at(const struct image_resources *rs, int at, int8_t kind, struct slice name)

@@ -2,6 +2,7 @@
 #include "coord/image/image_shares.h"
 
 #include "coord/image/image_list.h"
+#include "proto/base/search.h"
 
 static int compare(const void *a, const void *b)
 {
@@ -25,15 +26,7 @@ const struct image_share *image_shares(const struct image *img, int *count)
 /* The first row whose group is after this one, or with `after` 0 not before it. */
 static int bound(const struct image_share *rows, int count, struct slice group, int after)
 {
-    int low = 0, high = count;
-    while (low < high) {
-        int middle = (low + high) / 2;
-        if (slice_compare(rows[middle].group, group) < after)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    return SEARCH(i, count, slice_compare(rows[i].group, group) < after);
 }
 
 const struct image_share *image_shares_of(const struct image *img, struct slice group, int *count)

@@ -9,22 +9,14 @@
 #include "coord/image/image_internal.h"
 #include "coord/image/image_resources.h"
 #include "coord/image/min_isr.h"
+#include "proto/base/search.h"
 
 const struct topic_config *topic_config_find(struct slice name)
 {
-    int low = 0;
-    int high = topic_configs_count;
-    while (low < high) {
-        int middle = (low + high) / 2;
-        int order = slice_compare(slice_from_text(topic_configs[middle].name), name);
-        if (order == 0)
-            return &topic_configs[middle];
-        if (order < 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return nullptr;
+    int count = topic_configs_count;
+    int at = SEARCH(i, count, slice_compare(slice_from_text(topic_configs[i].name), name) < 0);
+    bool found = at < count && slice_equals_text(name, topic_configs[at].name);
+    return found ? &topic_configs[at] : nullptr;
 }
 
 static bool words_contain(const char *words, struct slice wanted)

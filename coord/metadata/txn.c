@@ -34,6 +34,7 @@
 
 #include "coord/image/image_mirrors.h"
 #include "proto/base/mutant.h"
+#include "proto/base/search.h"
 #include "proto/wire.h"
 
 constexpr int EPOCH_LAST =
@@ -348,15 +349,7 @@ static int partition_compare(struct txn_partition a, struct txn_partition b)
 /* The position of the first partition that is not smaller. */
 static size_t partition_place(const struct txn *t, struct txn_partition partition)
 {
-    size_t low = 0, high = t->partitions.count;
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        if (partition_compare(t->partitions.items[middle], partition) < 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    return SEARCH(i, t->partitions.count, partition_compare(t->partitions.items[i], partition) < 0);
 }
 
 static bool partition_is_at(const struct txn *t, size_t at, struct txn_partition partition)

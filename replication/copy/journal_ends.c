@@ -10,6 +10,7 @@
 #include "proto/base/arena.h"
 #include "proto/base/map.h"
 #include "proto/base/order.h"
+#include "proto/base/search.h"
 #include "proto/base/vec.h"
 #include "replication/journal/replay.h"
 #include "replication/log/log_journal.h"
@@ -82,15 +83,10 @@ void journal_ends_free(struct journal_ends *ends)
 /* Returns the last piece that begins at or before `position`, or NULL. */
 static const struct piece *piece_floor(const struct pieces *pieces, int64_t position)
 {
-    size_t low = 0, high = pieces != nullptr ? pieces->of.count : 0;
-    while (low < high) {
-        size_t middle = (low + high) / 2;
-        if (pieces->of.items[middle].position <= position)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low > 0 ? &pieces->of.items[low - 1] : nullptr;
+    if (pieces == nullptr)
+        return nullptr;
+    size_t above = SEARCH(i, pieces->of.count, pieces->of.items[i].position <= position);
+    return above > 0 ? &pieces->of.items[above - 1] : nullptr;
 }
 
 static void forget_mark(struct pieces *pieces, int64_t mark)

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "proto/base/buffer.h"
+#include "proto/base/search.h"
 
 constexpr int FILE_BYTES_MAX = 16 * 1024 * 1024;
 
@@ -194,15 +195,8 @@ int32_t epochs_latest(const struct epochs *e, int64_t *start_offset)
 
 int32_t epochs_at(const struct epochs *e, int64_t offset)
 {
-    size_t low = 0, high = e->entries.count; /* finds the first entry that starts above it */
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        if (e->entries.items[middle].start_offset <= offset)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low > 0 ? e->entries.items[low - 1].epoch : -1;
+    size_t above = SEARCH(i, e->entries.count, e->entries.items[i].start_offset <= offset);
+    return above > 0 ? e->entries.items[above - 1].epoch : -1;
 }
 
 bool epochs_contradict(const struct epochs *e, int64_t start_offset, const struct batch_header *h)

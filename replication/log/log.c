@@ -10,6 +10,7 @@
 
 #include "proto/base/logging.h"
 #include "proto/base/mutant.h"
+#include "proto/base/search.h"
 #include "replication/log/files/partition_metadata.h"
 #include "replication/log/log_journal.h"
 #include "replication/log/log_purges.h"
@@ -99,15 +100,8 @@ int64_t log_size_bytes(const struct log *log)
 
 size_t log_segment_floor(const struct log *log, int64_t offset)
 {
-    size_t low = 0, high = log->segments.count;
-    while (high - low > 1) {
-        size_t middle = low + (high - low) / 2;
-        if (log->segments.items[middle]->base_offset <= offset)
-            low = middle;
-        else
-            high = middle;
-    }
-    return low;
+    size_t above = SEARCH(i, log->segments.count, log->segments.items[i]->base_offset <= offset);
+    return above > 0 ? above - 1 : 0;
 }
 
 void log_path(const struct log *log, const char *name, char path[FS_PATH_MAX])

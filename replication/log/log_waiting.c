@@ -1,6 +1,7 @@
 /* Walks over the headers of batches until one has a record for a consumer. */
 #include "replication/log/log_waiting.h"
 
+#include "proto/base/search.h"
 #include "replication/log/log_internal.h"
 
 /* The walk holds the partition's lock. So the batch after these counts, whatever it has. */
@@ -8,15 +9,7 @@ constexpr int SKIPPED_MAX = 4096;
 
 static size_t first_marker_from(const struct txn_index *ix, int64_t offset)
 {
-    size_t low = 0, high = ix->entries.count;
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        if (ix->entries.items[middle].last_offset < offset)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    return SEARCH(i, ix->entries.count, ix->entries.items[i].last_offset < offset);
 }
 
 /* The batch is in the segment with this index. */

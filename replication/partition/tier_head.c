@@ -1,6 +1,7 @@
 /* See tier_head.h. */
 #include "replication/partition/tier_head.h"
 
+#include "proto/base/search.h"
 #include "proto/wire.h"
 
 constexpr int EPOCH_SIZE = 12;
@@ -63,15 +64,7 @@ void tier_entry_append(struct buffer *entries, const struct tier_entry *e)
 
 int tier_entries_find(struct slice entries, int64_t offset)
 {
-    int low = 0, high = tier_entries_count(entries);
-    while (low < high) {
-        int middle = (low + high) / 2;
-        if (tier_entry_at(entries, middle).end_offset <= offset)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    return SEARCH(i, tier_entries_count(entries), tier_entry_at(entries, i).end_offset <= offset);
 }
 
 /* Readers go down level by level, and keep one page for each. */

@@ -1,6 +1,8 @@
 /* The records of each key form a doubly linked list. */
 #include "replication/queues/keys.h"
 
+#include "proto/base/search.h"
+
 constexpr int NEWEST_ENTRY_BYTES = 96; /* with its key and its slots */
 
 void keys_deinit(struct keys *k)
@@ -26,15 +28,7 @@ uint64_t keys_hash(struct slice key)
 /* Returns the index of the first entry at or above this offset. */
 static size_t index_of(const struct keys *k, int64_t offset)
 {
-    size_t low = 0, high = k->records.count;
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        if (k->records.items[middle].offset < offset)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    return SEARCH(i, k->records.count, k->records.items[i].offset < offset);
 }
 
 static struct keyed *entry_of(const struct keys *k, int64_t offset)

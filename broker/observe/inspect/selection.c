@@ -1,6 +1,8 @@
 /* A sorted list of hits with a limit. */
 #include "broker/observe/inspect/selection.h"
 
+#include "proto/base/search.h"
+
 size_t selection_hit_bytes(const struct search_records_hit *hit)
 {
     const struct slice *fields[] = {HIT_SLICES(hit)};
@@ -81,16 +83,9 @@ void selection_offer(struct selection *s, struct selection_part *part,
         give_back(s, part, hit->offset);
         return;
     }
-    size_t low = 0;
-    for (size_t high = s->hits.count; low < high;) {
-        size_t middle = (low + high) / 2;
-        if (s->hits.items[middle]->rank <= part->rank)
-            low = middle + 1;
-        else
-            high = middle;
-    }
+    size_t at = SEARCH(i, s->hits.count, s->hits.items[i]->rank <= part->rank);
     struct selected *one = selected_new(part, hit);
-    vec_insert(&s->hits, low, one);
+    vec_insert(&s->hits, at, one);
     s->bytes += one->size;
     selection_narrow(s, s->bound);
 }

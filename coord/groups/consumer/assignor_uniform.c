@@ -12,6 +12,7 @@
  * that the fewest partitions move.
  */
 #include "coord/groups/consumer/assignor.h"
+#include "proto/base/search.h"
 
 struct piece {
     int32_t topic; /* the topic's number in the group */
@@ -28,28 +29,15 @@ struct uniform {
 
 static bool wants(const struct assignor_member *m, int32_t topic)
 {
-    int32_t low = 0, high = m->topics_count;
-    while (low < high) {
-        int32_t middle = (low + high) / 2;
-        if (m->topics[middle] < topic)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low < m->topics_count && m->topics[low] == topic;
+    int32_t at = SEARCH(i, m->topics_count, m->topics[i] < topic);
+    return at < m->topics_count && m->topics[at] == topic;
 }
 
 static int32_t topic_number(const struct assignor_group *g, struct uuid id)
 {
-    int32_t low = 0, high = g->topics_count;
-    while (low < high) {
-        int32_t middle = (low + high) / 2;
-        if (memcmp(g->topics[middle]->id.bytes, id.bytes, sizeof(id.bytes)) < 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low < g->topics_count && uuid_equal(g->topics[low]->id, id) ? low : -1;
+    int32_t at =
+        SEARCH(i, g->topics_count, memcmp(g->topics[i]->id.bytes, id.bytes, sizeof(id.bytes)) < 0);
+    return at < g->topics_count && uuid_equal(g->topics[at]->id, id) ? at : -1;
 }
 
 static bool rack_fits(const struct uniform *u, const struct assignor_member *m, struct piece p)

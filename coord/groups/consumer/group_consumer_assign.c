@@ -7,6 +7,7 @@
 #include "coord/groups/consumer/assignor.h"
 #include "coord/groups/consumer/group_consumer_internal.h"
 #include "proto/base/order.h"
+#include "proto/base/search.h"
 
 bool consumer_member_wants(const struct group_consumer *g, const struct consumer_member *m,
                            struct slice topic)
@@ -31,15 +32,8 @@ struct wanted {
 
 static int32_t topic_place(const struct image *img, struct slice name)
 {
-    int32_t low = 0, high = img->topics_count;
-    while (low < high) {
-        int32_t middle = (low + high) / 2;
-        if (slice_compare(img->topics[middle]->name, name) < 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low < img->topics_count && slice_equal(img->topics[low]->name, name) ? low : -1;
+    int32_t at = SEARCH(i, img->topics_count, slice_compare(img->topics[i]->name, name) < 0);
+    return at < img->topics_count && slice_equal(img->topics[at]->name, name) ? at : -1;
 }
 
 static void mark_names(struct wanted *w, const struct consumer_names *names)

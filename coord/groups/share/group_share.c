@@ -3,6 +3,7 @@
 
 #include "coord/groups/consumer/group_consumer_internal.h"
 #include "coord/image/image_shares.h"
+#include "proto/base/search.h"
 
 constexpr int FIRST_EPOCH = 1;
 constexpr int SOON_MS = 100; /* the next heartbeat of a member whose partitions are about to come */
@@ -119,15 +120,7 @@ static void follow(struct group_share *g, bool bump, const struct group_share_ev
 /* The member's position, or the position to insert it at. */
 static size_t position(const struct group_share *g, struct slice id)
 {
-    size_t low = 0, high = g->members.count;
-    while (low < high) {
-        size_t middle = (low + high) / 2;
-        if (slice_compare(g->members.items[middle].id, id) < 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    return SEARCH(i, g->members.count, slice_compare(g->members.items[i].id, id) < 0);
 }
 
 static void note(struct group_effects *fx, enum group_note_kind kind,

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "proto/base/order.h"
+#include "proto/base/search.h"
 
 static int compare_ids(struct slice a, struct slice b)
 {
@@ -21,18 +22,9 @@ static int compare_told(const void *a, const void *b)
 
 int32_t streams_subtopology_find(const struct streams_topology *t, struct slice id)
 {
-    int32_t low = 0, high = t->subtopologies_count;
-    while (low < high) {
-        int32_t middle = (low + high) / 2;
-        int order = compare_ids(t->subtopologies[middle].told->subtopology_id, id);
-        if (order == 0)
-            return middle;
-        if (order < 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return -1;
+    int32_t count = t->subtopologies_count;
+    int32_t at = SEARCH(i, count, compare_ids(t->subtopologies[i].told->subtopology_id, id) < 0);
+    return at < count && compare_ids(t->subtopologies[at].told->subtopology_id, id) == 0 ? at : -1;
 }
 
 int32_t streams_topology_reader(const struct streams_topology *t, struct slice topic)

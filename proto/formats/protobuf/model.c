@@ -1,4 +1,5 @@
 /* The lists of a schema, and searching in them. */
+#include "proto/base/search.h"
 #include "proto/formats/protobuf/model_internal.h"
 
 void *pb_grown(struct arena *arena, void *items, size_t count)
@@ -36,15 +37,8 @@ void *pb_sorted(struct arena *arena, const void *items, size_t count,
 /* The first item of a sorted list whose member is at least `key`, or NULL. */
 #define AT_LEAST(list, member, key)                                                                \
     ({                                                                                             \
-        size_t low = 0, high = (list).count;                                                       \
-        while (low < high) {                                                                       \
-            size_t middle = (low + high) / 2;                                                      \
-            if (ORDER((list).items[middle]->member, key) < 0)                                      \
-                low = middle + 1;                                                                  \
-            else                                                                                   \
-                high = middle;                                                                     \
-        }                                                                                          \
-        low < (list).count ? (list).items[low] : nullptr;                                          \
+        size_t at = SEARCH(i, (list).count, ORDER((list).items[i]->member, key) < 0);              \
+        at < (list).count ? (list).items[at] : nullptr;                                            \
     })
 
 #define FIND(list, member, key)                                                                    \

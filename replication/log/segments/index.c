@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "proto/base/search.h"
 #include "proto/wire.h"
 
 constexpr int BLOCK_SIZE = 4096;
@@ -196,16 +197,10 @@ static int64_t compared(struct index_entry entry, bool by_value)
 static int64_t floor_in_memory(const struct index *ix, const uint8_t *bytes, int64_t count,
                                bool by_value, int64_t wanted)
 {
-    int64_t low = -1, high = count;
-    while (high - low > 1) {
-        int64_t middle = low + (high - low) / 2;
-        struct index_entry entry = entry_decode(ix, bytes + (size_t)middle * entry_size(ix));
-        if (compared(entry, by_value) <= wanted)
-            low = middle;
-        else
-            high = middle;
-    }
-    return low;
+    size_t size = entry_size(ix);
+    return SEARCH(i, count,
+                  compared(entry_decode(ix, bytes + (size_t)i * size), by_value) <= wanted) -
+           1;
 }
 
 static int read_entries(const struct index *ix, struct fs_file file, int64_t first, int64_t count,

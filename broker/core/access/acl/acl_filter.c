@@ -3,6 +3,7 @@
 #include "broker/core/access/acl/acl_filter.h"
 
 #include "broker/core/access/acl/authorizer.h"
+#include "proto/base/search.h"
 
 static bool is(struct slice wanted, struct slice text)
 {
@@ -40,25 +41,20 @@ bool acl_filter_matches(const struct acl_filter *f, const struct acl *acl)
            is(f->principal, acl->principal) && is(f->host, acl->host) && name_matches(f, acl);
 }
 
+static int order_of(const struct acl *acl, const struct acl_filter *f)
+{
+    if (acl->resource != f->resource)
+        return acl->resource - f->resource;
+    if (acl->pattern != f->pattern)
+        return acl->pattern - f->pattern;
+    return slice_compare(acl->name, f->name);
+}
+
 /* Returns the position of the first ACL with the filter's resource, pattern and name, or where it
  * would be. With `after`, it is the position after the last such ACL. */
 static int position(const struct acl_filter *f, const struct acl *acls, int count, bool after)
 {
-    int low = 0, high = count;
-    while (low < high) {
-        int middle = low + (high - low) / 2;
-        const struct acl *acl = &acls[middle];
-        int order = acl->resource - f->resource;
-        if (order == 0)
-            order = acl->pattern - f->pattern;
-        if (order == 0)
-            order = slice_compare(acl->name, f->name);
-        if (order < 0 || (after && order == 0))
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    return SEARCH(i, count, order_of(&acls[i], f) < (after ? 1 : 0));
 }
 
 int acl_filter_range(const struct acl_filter *f, const struct acl *acls, int acls_count, int *count)

@@ -3,6 +3,7 @@
 
 #include <arpa/inet.h>
 
+#include "proto/base/search.h"
 #include "proto/base/vec.h"
 
 /* ---- hosts --------------------------------------------------------------------------------- */
@@ -91,16 +92,7 @@ static int compare(const struct acl *acl, const struct acl *place)
 /* Returns the index of the first ACL that is >= `place`, or with `behind` > `place`. */
 static int find(const struct access_rules *rules, const struct acl *place, bool behind)
 {
-    int low = 0;
-    int high = rules->count;
-    while (low < high) {
-        int middle = low + (high - low) / 2;
-        if (compare(&rules->acls[middle], place) < (behind ? 1 : 0))
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    return SEARCH(i, rules->count, compare(&rules->acls[i], place) < (behind ? 1 : 0));
 }
 
 struct verdict {
