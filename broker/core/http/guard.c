@@ -8,18 +8,26 @@
 #include "proto/base/slice.h"
 #include "proto/text/names.h"
 
+/* A port in the pattern does not count. "*.example.com" needs something before its ending. */
+static bool matches(struct slice name, struct slice pattern)
+{
+    bool is_wildcard = pattern.size > 2 && memcmp(pattern.data, "*.", 2) == 0;
+    const uint8_t *port = memchr(pattern.data, ':', pattern.size);
+    if (port != nullptr)
+        pattern.size = (size_t)(port - pattern.data);
+    if (!is_wildcard)
+        return pattern.size > 0 && slice_equal_any_case(name, pattern);
+    struct slice ending = slice_of(pattern.data + 1, pattern.size - 1);
+    return name.size > ending.size &&
+           slice_equal_any_case(slice_of(name.data + name.size - ending.size, ending.size), ending);
+}
+
 static bool is_among(struct slice name, const char *names)
 {
     struct slice rest = slice_from_text(names), one;
-    while (names_next(&rest, &one)) {
-        const uint8_t *port = memchr(one.data, ':', one.size);
-        bool any = one.size > 2 && memcmp(one.data, "*.", 2) == 0;
-        size_t size = (port != nullptr ? (size_t)(port - one.data) : one.size) - any;
-        if (size > 0 && (any ? name.size > size : name.size == size) &&
-            strncasecmp((const char *)name.data + name.size - size, (const char *)one.data + any,
-                        size) == 0)
+    while (names_next(&rest, &one))
+        if (matches(name, one))
             return true;
-    }
     return false;
 }
 
