@@ -199,8 +199,10 @@ static void warn_overruled(const struct node *n, const struct image *img, enum c
 void node_data_warn_overruled(const struct node *n)
 {
     struct image *img = quorum_image(n->quorum);
-    FOR_EACH (key, cluster_keys, img != nullptr ? ARRAY_COUNT(cluster_keys) : 0)
-        warn_overruled(n, img, *key);
+    if (img != nullptr) {
+        FOR_EACH (key, cluster_keys, ARRAY_COUNT(cluster_keys))
+            warn_overruled(n, img, *key);
+    }
     image_unref(img);
 }
 

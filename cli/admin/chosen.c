@@ -93,7 +93,9 @@ static int mark(struct cluster *c, const struct chosen *all, const char *word, b
         return STATUS_DONE;
     }
     int status = numbers_read(c, colon + 1, "partition", &numbers, &count);
-    FOR_EACH (number, numbers, status == STATUS_DONE ? count : 0) {
+    if (status != STATUS_DONE)
+        return status;
+    FOR_EACH (number, numbers, count) {
         const struct chosen_partition *found = chosen_find(all, topic, *number);
         if (found == nullptr)
             return say(STATUS_USAGE, "topic " SLICE_FMT " has no partition %d", SLICE_ARG(topic),

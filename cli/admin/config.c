@@ -206,7 +206,9 @@ static void warn_of_no_effect(struct cluster *c, const struct incremental_alter_
     if (broker.size == 0 && cluster_metadata(c, nullptr, 0, &m) == STATUS_DONE &&
         m.brokers_count > 0)
         broker = arena_printf(&c->arena, "%d", m.brokers[0].node_id);
-    FOR_EACH (it, r->configs, broker.size > 0 ? r->configs_count : 0)
+    if (broker.size == 0)
+        return;
+    FOR_EACH (it, r->configs, r->configs_count)
         if (it->config_operation == OPERATION_SET && !is_undescribed(it->name) &&
             config_peek(c, r->resource_type, broker, it->name, &found) && found == nullptr)
             say(STATUS_DONE, "brokers have no setting " SLICE_FMT ", so it has no effect",

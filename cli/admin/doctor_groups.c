@@ -65,14 +65,16 @@ static void restless_check(struct doctor *d)
     if (rc < 0)
         doctor_tell(d, d->bad > 0 ? FINDING_NOTE : FINDING_BAD, "answer", nullptr,
                     "the events of groups were not checked: %s", strerror(-rc));
-    FOR_EACH (row, out.events, rc == 0 ? out.events_count : 0) {
-        if (slice_equals_text(row->new_value, "joined") ||
-            slice_equals_text(row->new_value, "rebalanced"))
-            continue;
-        intptr_t count = (intptr_t)map_find(&losses, row->subject) + 1;
-        map_put(&losses, row->subject, (void *)count);
-        if (count == LOSSES_MANY)
-            doctor_names_add(&restless, row->subject);
+    if (rc == 0) {
+        FOR_EACH (row, out.events, out.events_count) {
+            if (slice_equals_text(row->new_value, "joined") ||
+                slice_equals_text(row->new_value, "rebalanced"))
+                continue;
+            intptr_t count = (intptr_t)map_find(&losses, row->subject) + 1;
+            map_put(&losses, row->subject, (void *)count);
+            if (count == LOSSES_MANY)
+                doctor_names_add(&restless, row->subject);
+        }
     }
     doctor_names_tell(d, FINDING_NOTE, "group", &restless,
                       "groups that rebalanced repeatedly in the last 10 minutes");

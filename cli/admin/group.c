@@ -132,7 +132,9 @@ static int read_streams(struct cluster *c, struct channel *channel, struct group
     take_consumer(c, streams_as_consumers(out.groups, &c->arena), g);
     g->type = SLICE("streams");
     status = topics_read(c, g, &m);
-    FOR_EACH (topic, m.topics, status == STATUS_DONE ? m.topics_count : 0)
+    if (status != STATUS_DONE)
+        return status;
+    FOR_EACH (topic, m.topics, m.topics_count)
         for (size_t i = g->parts.count; i-- > 0;)
             if (g->parts.items[i].partition >= topic->partitions_count &&
                 slice_equal(g->parts.items[i].topic, topic->name))

@@ -213,9 +213,11 @@ static int folder_choose(struct cluster *c, const struct chosen_partition *it, i
     int status = cluster_connect(c, broker, &channel);
     while (status == STATUS_DONE) {
         status = cluster_ask(c, channel, API_ALTER_REPLICA_LOG_DIRS, INT16_MAX, &in, &out);
-        FOR_EACH (t, out.results, status == STATUS_DONE ? out.results_count : 0)
-            FOR_EACH (p, t->partitions, t->partitions_count)
-                err = p->error_code;
+        if (status == STATUS_DONE) {
+            FOR_EACH (t, out.results, out.results_count)
+                FOR_EACH (p, t->partitions, t->partitions_count)
+                    err = p->error_code;
+        }
         if (status != STATUS_DONE || err == ERR_NONE)
             break;
         if (err != ERR_REPLICA_NOT_AVAILABLE || !cluster_again(err, deadline_ms))

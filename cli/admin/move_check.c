@@ -80,9 +80,10 @@ static void room_warn(const struct move_plan *plan, int32_t broker,
 bool plan_names_folders(const struct move_plan *plan)
 {
     FOR_EACH (t, plan->targets, plan->chosen.count)
-        FOR_EACH (path, t->log_dirs, t->log_dirs != nullptr ? t->count : 0)
-            if (!slice_equals_text(*path, "any"))
-                return true;
+        if (t->log_dirs != nullptr)
+            FOR_EACH (path, t->log_dirs, t->count)
+                if (!slice_equals_text(*path, "any"))
+                    return true;
     return false;
 }
 

@@ -33,7 +33,9 @@ static int resting_read(struct cluster *c, const struct args *a, struct chosen *
         status = chosen_read(c, a->words.items, a->words.count, chosen);
     if (status == STATUS_DONE)
         status = moves_read(c, &lists[1]);
-    FOR_EACH (list, lists, status == STATUS_DONE ? 2 : 0)
+    if (status != STATUS_DONE)
+        return status;
+    FOR_EACH (list, lists, 2)
         FOR_EACH (topic, list->topics, list->topics_count)
             FOR_EACH (p, topic->partitions, topic->partitions_count)
                 if (chosen_find(chosen, topic->name, p->partition_index) != nullptr)

@@ -102,7 +102,9 @@ static int names_read(struct redrive *r)
 {
     struct metadata_response m;
     int status = cluster_metadata(r->c, nullptr, -1, &m);
-    FOR_EACH (topic, m.topics, status == STATUS_DONE ? m.topics_count : 0)
+    if (status != STATUS_DONE)
+        return status;
+    FOR_EACH (topic, m.topics, m.topics_count)
         if (!uuid_is_zero(topic->topic_id))
             map_put(&r->by_id, MAP_KEY(topic->topic_id), &topic->name);
     return status;

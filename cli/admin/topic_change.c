@@ -49,7 +49,9 @@ static int all_check(struct cluster *c, struct create_topics_request in)
     struct create_topics_response out = {0};
     in.validate_only = true;
     int status = cluster_ask(c, nullptr, API_CREATE_TOPICS, INT16_MAX, &in, &out);
-    FOR_EACH (it, out.topics, status == STATUS_DONE ? out.topics_count : 0)
+    if (status != STATUS_DONE)
+        return status;
+    FOR_EACH (it, out.topics, out.topics_count)
         if (it->error_code != ERR_NONE && it->error_code != ERR_TOPIC_ALREADY_EXISTS)
             return say_refused(it->error_code, it->error_message,
                                "nothing was created: topic " SLICE_FMT, SLICE_ARG(it->name));

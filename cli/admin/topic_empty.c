@@ -43,12 +43,15 @@ static int cuts_find(struct cluster *c, struct place *places, size_t count, stru
     if (status == STATUS_DONE && before.kind == POSITION_OFFSET) {
         status =
             offsets_sum(c, places, count, (struct position){POSITION_BEFORE_END, 0}, &(int64_t){0});
-        FOR_EACH (p, places, status == STATUS_DONE ? count : 0)
-            if (p->offset < before.value)
-                return say(STATUS_REFUSED,
-                           "nothing was deleted: partition %d ends at offset %lld. Choose one with "
-                           "--partition, or a lower offset",
-                           p->partition, (long long)p->offset);
+        if (status == STATUS_DONE) {
+            FOR_EACH (p, places, count)
+                if (p->offset < before.value)
+                    return say(
+                        STATUS_REFUSED,
+                        "nothing was deleted: partition %d ends at offset %lld. Choose one with "
+                        "--partition, or a lower offset",
+                        p->partition, (long long)p->offset);
+        }
     }
     if (status == STATUS_DONE)
         status = offsets_sum(c, places, count, before, &cuts);
@@ -61,7 +64,9 @@ static int partition_choose(const struct args *a, struct place *places, size_t *
 {
     int64_t partition = -1;
     int status = arg_number(a, "partition", 0, (int64_t)*count - 1, &partition);
-    FOR_EACH (p, places, status == STATUS_DONE ? *count : 0)
+    if (status != STATUS_DONE)
+        return status;
+    FOR_EACH (p, places, *count)
         if (p->partition == partition) {
             places[0] = *p;
             *count = 1;
@@ -134,7 +139,9 @@ static int kind_check(struct cluster *c, const struct metadata_response *m, stru
         return say(STATUS_REFUSED, SLICE_FMT " is an internal topic", SLICE_ARG(name));
     if (channel_version(c->first, API_DESCRIBE_MIRRORS, 0) == 0)
         status = cluster_ask(c, nullptr, API_DESCRIBE_MIRRORS, 0, &in, &out);
-    FOR_EACH (mirror, out.mirrors, status == STATUS_DONE ? out.mirrors_count : 0)
+    if (status != STATUS_DONE)
+        return status;
+    FOR_EACH (mirror, out.mirrors, out.mirrors_count)
         FOR_EACH (t, mirror->topics, mirror->topics_count)
             if (slice_equal(t->name, name) && !slice_equals_text(t->state, "promoted") &&
                 !slice_equals_text(t->state, "sealed"))

@@ -106,9 +106,10 @@ int transactions_need_all(struct cluster *c)
     if (err == ERR_NONE) {
         struct describe_transactions_request in = samples(c, &acls);
         status = cluster_ask(c, nullptr, API_DESCRIBE_TRANSACTIONS, INT16_MAX, &in, &out);
-        FOR_EACH (it, out.transaction_states,
-                  status == STATUS_DONE ? out.transaction_states_count : 0)
-            err = is_shown(it->error_code) ? err : it->error_code;
+        if (status == STATUS_DONE) {
+            FOR_EACH (it, out.transaction_states, out.transaction_states_count)
+                err = is_shown(it->error_code) ? err : it->error_code;
+        }
     }
     if (err == ERR_NONE)
         return status;
@@ -178,20 +179,22 @@ int run_transaction_list(struct cluster *c, const struct args *a)
     for (size_t at = 0; (state = arg_next(a, "state", &at)) != nullptr;)
         in.state_filters[in.state_filters_count++] = slice_from_text(state);
     int status = transactions_list(c, &in, &all);
-    FOR_EACH (it, all.list.items, status == STATUS_DONE ? all.list.count : 0) {
-        if (c->json) {
-            json_open(&b, '{');
-            json_key_text(&b, "transactional_id", it->state->transactional_id);
-            json_key_text(&b, "state", it->state->transaction_state);
-            json_key_number(&b, "producer", it->state->producer_id);
-            json_key_number(&b, "coordinator", it->coordinator);
-            json_end(&b);
-            continue;
+    if (status == STATUS_DONE) {
+        FOR_EACH (it, all.list.items, all.list.count) {
+            if (c->json) {
+                json_open(&b, '{');
+                json_key_text(&b, "transactional_id", it->state->transactional_id);
+                json_key_text(&b, "state", it->state->transaction_state);
+                json_key_number(&b, "producer", it->state->producer_id);
+                json_key_number(&b, "coordinator", it->coordinator);
+                json_end(&b);
+                continue;
+            }
+            table_add_text(&t, it->state->transactional_id);
+            table_add_text(&t, it->state->transaction_state);
+            table_add_number(&t, it->state->producer_id);
+            table_add_number(&t, it->coordinator);
         }
-        table_add_text(&t, it->state->transactional_id);
-        table_add_text(&t, it->state->transaction_state);
-        table_add_number(&t, it->state->producer_id);
-        table_add_number(&t, it->coordinator);
     }
     if (status == STATUS_DONE && !c->json)
         table_print(&t);

@@ -52,7 +52,9 @@ static int leader_ask(struct cluster *c, const struct chosen *chosen, int32_t le
     int status = cluster_connect(c, leader, &channel);
     if (status == STATUS_DONE)
         status = cluster_ask(c, channel, API_DESCRIBE_PRODUCERS, INT16_MAX, &in, &answer);
-    FOR_EACH (t, answer.topics, status == STATUS_DONE ? answer.topics_count : 0)
+    if (status != STATUS_DONE)
+        return status;
+    FOR_EACH (t, answer.topics, answer.topics_count)
         FOR_EACH (p, t->partitions, t->partitions_count) {
             if (p->error_code != ERR_NONE)
                 return say_refused(p->error_code, p->error_message,
@@ -216,7 +218,9 @@ static int marker_write(struct cluster *c, const struct open_transaction *open)
     int status = cluster_connect(c, open->where->p->leader_id, &channel);
     if (status == STATUS_DONE)
         status = cluster_ask(c, channel, API_WRITE_TXN_MARKERS, 1, &in, &out);
-    FOR_EACH (m, out.markers, status == STATUS_DONE ? out.markers_count : 0)
+    if (status != STATUS_DONE)
+        return status;
+    FOR_EACH (m, out.markers, out.markers_count)
         FOR_EACH (t, m->topics, m->topics_count)
             FOR_EACH (p, t->partitions, t->partitions_count)
                 if (p->error_code != ERR_NONE)
@@ -255,7 +259,9 @@ int run_transaction_hanging(struct cluster *c, const struct args *a)
     if (status == STATUS_DONE && hanging.list.count > 0 && arg(a, "abort") != nullptr)
         status = hanging_abort(c, a, &chosen, &hanging);
     vec_deinit(&hanging.list);
-    FOR_EACH (it, chosen.items, status == STATUS_DONE ? chosen.count : 0)
+    if (status != STATUS_DONE)
+        return status;
+    FOR_EACH (it, chosen.items, chosen.count)
         if (it->p->leader_id < 0)
             status = say(STATUS_REFUSED, SLICE_FMT "-%d has no leader, and was not checked",
                          SLICE_ARG(it->topic), it->p->partition_index);

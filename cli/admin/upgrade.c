@@ -56,7 +56,9 @@ static int raise_to(struct cluster *c, const char *feature, int16_t level, bool 
     int status = cluster_ask(c, nullptr, API_UPDATE_FEATURES, INT16_MAX, &in, &out);
     if (status == STATUS_DONE && out.error_code != ERR_NONE)
         return say_refused(out.error_code, out.error_message, "cannot raise %s", feature);
-    FOR_EACH (it, out.results, status == STATUS_DONE ? out.results_count : 0)
+    if (status != STATUS_DONE)
+        return status;
+    FOR_EACH (it, out.results, out.results_count)
         if (it->error_code != ERR_NONE)
             return say_refused(it->error_code, it->error_message, "cannot raise %s", feature);
     return status;

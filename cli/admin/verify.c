@@ -241,7 +241,9 @@ static bool verify_partition(struct verifying *v, const struct metadata_topic_re
         deleted =
             m.topics->error_code == ERR_UNKNOWN_TOPIC_OR_PARTITION ||
             (m.topics->error_code == ERR_NONE && !uuid_equal(m.topics->topic_id, topic->topic_id));
-        FOR_EACH (now, m.topics->partitions, deleted || look > 0 ? 0 : m.topics->partitions_count) {
+        if (deleted || look > 0)
+            continue;
+        FOR_EACH (now, m.topics->partitions, m.topics->partitions_count) {
             if (now->partition_index != p->partition_index)
                 continue;
             comparison_deinit(&c);

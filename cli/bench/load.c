@@ -299,11 +299,13 @@ static int answer_take(struct load *l, struct lane *lane, struct channel *stream
                      ? errors_take(l, &out)
                      : say(STATUS_REFUSED, "cannot read the broker's answer");
     l->step->throttled = l->step->throttled || out.throttle_time_ms > 0;
-    FOR_EACH (run, request.runs.items, status == STATUS_DONE ? request.runs.count : 0)
-        if (part_of(l, *run)->error == ERR_NONE)
-            run_count(l, *run, at_us);
-        else
-            run_again(l, *run, part_of(l, *run)->error);
+    if (status == STATUS_DONE) {
+        FOR_EACH (run, request.runs.items, request.runs.count)
+            if (part_of(l, *run)->error == ERR_NONE)
+                run_count(l, *run, at_us);
+            else
+                run_again(l, *run, part_of(l, *run)->error);
+    }
     arena_deinit(&arena);
     vec_deinit(&request.runs);
     return status;

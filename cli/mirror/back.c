@@ -213,7 +213,9 @@ static int nothing_is_left(struct going_back *g)
 {
     bool open = false;
     int status = ends_read(g, &open);
-    FOR_EACH (w, g->ways.items, status == STATUS_DONE ? g->ways.count : 0)
+    if (status != STATUS_DONE)
+        return status;
+    FOR_EACH (w, g->ways.items, g->ways.count)
         if (w->next < w->cursor.end)
             return say(STATUS_REFUSED,
                        "a producer still writes to topic " SLICE_FMT
@@ -303,8 +305,10 @@ static int go(struct going_back *g, const struct args *a)
 static void summary_print(struct going_back *g, bool dry)
 {
     struct buffer b = {0};
-    FOR_EACH (w, g->ways.items, dry ? g->ways.count : 0)
-        g->offsets += w->cursor.end - w->next;
+    if (dry) {
+        FOR_EACH (w, g->ways.items, g->ways.count)
+            g->offsets += w->cursor.end - w->next;
+    }
     if (dry && !g->sides.here->json) {
         printf("The source would get %lld offsets in %zu partitions. Nothing was changed.\n",
                (long long)g->offsets, g->ways.count);

@@ -138,8 +138,8 @@ static int64_t start_of(const struct describe_share_group_offsets_group_result *
                         struct slice topic, int32_t partition)
 {
     FOR_EACH (t, starts->topics, starts->topics_count)
-        FOR_EACH (p, t->partitions, slice_equal(t->topic_name, topic) ? t->partitions_count : 0)
-            if (p->partition_index == partition)
+        FOR_EACH (p, t->partitions, t->partitions_count)
+            if (p->partition_index == partition && slice_equal(t->topic_name, topic))
                 return p->start_offset;
     return -1;
 }

@@ -316,9 +316,12 @@ int run_mirror_turn(struct cluster *c, const struct args *a)
         status = accept_once(c, a, &in);
     if (status == STATUS_DONE)
         status = losses_print(c, a, in, &told);
-    FOR_EACH (it, told.findings, status == STATUS_REFUSED ? told.findings_count : 0)
-        if (it->problem && !slice_equal(it->sentence, told.error_message))
-            say(status, SLICE_FMT, SLICE_ARG(it->sentence)); /* each loss has a name to accept */
+    if (status == STATUS_REFUSED) {
+        FOR_EACH (it, told.findings, told.findings_count)
+            if (it->problem && !slice_equal(it->sentence, told.error_message))
+                say(status, SLICE_FMT,
+                    SLICE_ARG(it->sentence)); /* each loss has a name to accept */
+    }
     if (status != STATUS_DONE || arg(a, "dry-run") != nullptr)
         return status;
     status =

@@ -88,7 +88,9 @@ static int two_writers_tell(struct cluster *c)
     struct cluster_status_request in = {.restart_of = -1, .brief = true};
     struct cluster_status_response out = {0};
     int status = cluster_ask(c, nullptr, API_CLUSTER_STATUS, 0, &in, &out);
-    FOR_EACH (row, out.causes, status == STATUS_DONE ? out.causes_count : 0)
+    if (status != STATUS_DONE)
+        return status;
+    FOR_EACH (row, out.causes, out.causes_count)
         if (slice_equals_text(row->where, MIRROR_OTHER_SITE))
             return say(STATUS_REFUSED, SLICE_FMT, SLICE_ARG(row->text));
     return status;

@@ -42,8 +42,10 @@ static void unfinished_tell(const struct moment *m)
 {
     char size[24];
     int64_t bytes = 0;
-    FOR_EACH (o, m->all.list.items, m->is_backup ? m->all.list.count : 0)
-        bytes += o->index > stored_newest_point(&m->all)->index ? o->bytes : 0;
+    if (m->is_backup) {
+        FOR_EACH (o, m->all.list.items, m->all.list.count)
+            bytes += o->index > stored_newest_point(&m->all)->index ? o->bytes : 0;
+    }
     bytes_text(bytes, size);
     if (bytes > 0)
         say(STATUS_DONE, "an unfinished backup has %s. The next `backup create` goes on from there",

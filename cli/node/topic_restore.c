@@ -296,7 +296,9 @@ static int topic_open(struct returning *k, bool only_check)
         changes[topic.configs_count++] = (struct incremental_alter_configs_config){
             .name = SLICE(RETENTION_FROM_MS), .config_operation = CONFIG_SET, .value = now_text(k)};
     int status = cluster_ask(k->c, nullptr, API_INCREMENTAL_ALTER_CONFIGS, INT16_MAX, &in, &out);
-    FOR_EACH (it, out.responses, status == STATUS_DONE ? out.responses_count : 0)
+    if (status != STATUS_DONE)
+        return status;
+    FOR_EACH (it, out.responses, out.responses_count)
         if (only_check ? it->error_code == ERR_TOPIC_AUTHORIZATION_FAILED
                        : it->error_code != ERR_NONE)
             return say_refused(it->error_code, it->error_message, "the topic's settings");
@@ -465,10 +467,12 @@ static int restore(struct returning *k)
     if (status != STATUS_DONE)
         return status;
     status = cluster_metadata(k->c, &k->topic.name, 1, &m);
-    FOR_EACH (t, m.topics, status == STATUS_DONE ? m.topics_count : 0)
-        FOR_EACH (p, t->partitions, t->partitions_count)
-            if ((size_t)p->partition_index < k->parts.count)
-                k->parts.items[p->partition_index].lead.leader = p->leader_id;
+    if (status == STATUS_DONE) {
+        FOR_EACH (t, m.topics, m.topics_count)
+            FOR_EACH (p, t->partitions, t->partitions_count)
+                if ((size_t)p->partition_index < k->parts.count)
+                    k->parts.items[p->partition_index].lead.leader = p->leader_id;
+    }
     if (status == STATUS_DONE)
         status = parts_read(k, send_batch, send_end) ?: connect_anew(k, &m);
     for (size_t i = 0; status == STATUS_DONE && i < k->rows.list.count;

@@ -74,11 +74,13 @@ static int plan_run(struct sr_session *to, const struct sr_plan *plan, bool dry,
         return say(STATUS_REFUSED,
                    "nothing was imported, because records would be read with the wrong schema. "
                    "Import into a registry or a context that has not given out these ids");
-    FOR_EACH (step, plan->steps.items, dry ? plan->steps.count : 0) {
-        t.done[step->action]++;
-        if (!json && step->action != SR_OPEN &&
-            (step->action != SR_CLOSE || step->subject->mode.size > 0))
-            line_print(step_text(to->arena, step));
+    if (dry) {
+        FOR_EACH (step, plan->steps.items, plan->steps.count) {
+            t.done[step->action]++;
+            if (!json && step->action != SR_OPEN &&
+                (step->action != SR_CLOSE || step->subject->mode.size > 0))
+                line_print(step_text(to->arena, step));
+        }
     }
     int status = dry ? STATUS_DONE : steps_take(to, plan, &t);
     tally_print(plan, &t, dry, json);

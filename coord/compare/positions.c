@@ -63,7 +63,9 @@ static void committed_read(struct positions *p, enum compare_side side, int32_t 
             continue;
         FOR_EACH (t, g->topics, g->topics_count) {
             struct position at = {g->group_id, .topic = map_find(&l->scope->topics, t->name)};
-            FOR_EACH (it, t->partitions, at.topic != nullptr ? t->partitions_count : 0) {
+            if (at.topic == nullptr)
+                continue;
+            FOR_EACH (it, t->partitions, t->partitions_count) {
                 at.partition = it->partition_index;
                 if (sees_group(l, side, it->error_code, g->group_id))
                     position_note(p, side, at, it->committed_offset);
@@ -90,7 +92,9 @@ static void starts_read(struct positions *p, enum compare_side side, int32_t bro
             continue;
         FOR_EACH (t, g->topics, g->topics_count) {
             struct position at = {g->group_id, .topic = map_find(&l->scope->topics, t->topic_name)};
-            FOR_EACH (it, t->partitions, at.topic != nullptr ? t->partitions_count : 0) {
+            if (at.topic == nullptr)
+                continue;
+            FOR_EACH (it, t->partitions, t->partitions_count) {
                 at.partition = it->partition_index;
                 if (sees_group(l, side, it->error_code, g->group_id))
                     position_note(p, side, at, it->start_offset);

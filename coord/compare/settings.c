@@ -128,7 +128,9 @@ static void topic_judge(struct look *l, const struct describe_configs_result *so
             value_judge(l, "Topic", *it, here);
             continue;
         }
-        FOR_EACH (name, limits, find(source, limits[0]) == nullptr ? 2 : 0) /* before Kafka 3.6 */
+        if (find(source, limits[0]) != nullptr)
+            continue;
+        FOR_EACH (name, limits, 2) /* before Kafka 3.6 */
             value_judge(l, "Topic", (struct describe_configs_config){*name, .value = it->value},
                         here);
     }

@@ -303,17 +303,19 @@ static bool fill_ends(sqlite3 *db, const struct point_file *file)
             0) &&
         sqlite3_prepare_v2(db, "INSERT INTO ends VALUES(?,?,?,?,?,?,?,?,?)", -1, &s, nullptr) ==
             SQLITE_OK;
-    FOR_EACH (log, file->logs.items, ok ? file->logs.count : 0) {
-        sqlite3_bind_blob(s, 1, &log->topic_id, sizeof(log->topic_id), SQLITE_STATIC);
-        sqlite3_bind_text(s, 2, log->topic, -1, SQLITE_STATIC);
-        sqlite3_bind_int(s, 3, log->partition);
-        sqlite3_bind_int64(s, 4, log->start_offset);
-        sqlite3_bind_int64(s, 5, log->log_end_offset);
-        sqlite3_bind_int(s, 6, log->node_id);
-        sqlite3_bind_int(s, 7, log->tiered);
-        sqlite3_bind_int(s, 8, log->drops_head);
-        sqlite3_bind_int(s, 9, log->keeps_records);
-        ok = ok && sqlite3_step(s) == SQLITE_DONE && sqlite3_reset(s) == SQLITE_OK;
+    if (ok) {
+        FOR_EACH (log, file->logs.items, file->logs.count) {
+            sqlite3_bind_blob(s, 1, &log->topic_id, sizeof(log->topic_id), SQLITE_STATIC);
+            sqlite3_bind_text(s, 2, log->topic, -1, SQLITE_STATIC);
+            sqlite3_bind_int(s, 3, log->partition);
+            sqlite3_bind_int64(s, 4, log->start_offset);
+            sqlite3_bind_int64(s, 5, log->log_end_offset);
+            sqlite3_bind_int(s, 6, log->node_id);
+            sqlite3_bind_int(s, 7, log->tiered);
+            sqlite3_bind_int(s, 8, log->drops_head);
+            sqlite3_bind_int(s, 9, log->keeps_records);
+            ok = ok && sqlite3_step(s) == SQLITE_DONE && sqlite3_reset(s) == SQLITE_OK;
+        }
     }
     sqlite3_finalize(s);
     return ok;

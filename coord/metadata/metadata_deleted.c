@@ -20,7 +20,9 @@ ORDER_BY_TWO(by_producer, struct missed_marker, producer_id, partition)
 
 static void markers_add(struct markers *all, const struct txn *t, const struct image_topic *topic)
 {
-    FOR_EACH (p, t->partitions.items, txn_is_ending(t->state) ? t->partitions.count : 0) {
+    if (!txn_is_ending(t->state))
+        return;
+    FOR_EACH (p, t->partitions.items, t->partitions.count) {
         if (!uuid_equal(p->topic_id, topic->id) || p->partition >= topic->partitions_count)
             continue;
         struct missed_marker row = {.topic_id = topic->id,
@@ -44,7 +46,9 @@ static void markers_put(struct apply *a, struct markers *all)
 void deleted_note_txn(struct apply *a, const struct txn *t)
 {
     struct uuid last = UUID_ZERO;
-    FOR_EACH (p, t->partitions.items, txn_is_ending(t->state) ? t->partitions.count : 0) {
+    if (!txn_is_ending(t->state))
+        return;
+    FOR_EACH (p, t->partitions.items, t->partitions.count) {
         const struct deleted_topic *row = image_find_deleted(a->m->img, p->topic_id);
         if (row == nullptr || uuid_equal(row->id, last))
             continue;

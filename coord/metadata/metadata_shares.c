@@ -93,18 +93,20 @@ void shares_grow(struct apply *a, struct uuid topic_id, int32_t first)
     const struct image_share *all = image_shares(img, &count);
     struct rows rows = {0};
     size_t bytes = rows_bytes(img), more = (size_t)(topic->partitions_count - first);
-    FOR_EACH (old, all, level_of(img) >= LEVEL_QUEUE_STARTS ? count : 0) {
-        if (old->partition != 0 || !uuid_equal(old->topic_id, topic_id))
-            continue;
-        bytes += more * (sizeof(*old) + old->group.size);
-        if (bytes > SHARES_BYTES_MAX)
-            break; /* a heartbeat asks for the rest, and reports the refusal */
-        struct image_share row = {
-            .group = old->group, .topic_id = topic_id, .epoch = epoch_take(a)};
-        for (row.partition = first; row.partition < topic->partitions_count; row.partition++) {
-            row.state_partition = state_partition_near(
-                img, topic->partitions[row.partition].replicas[0], old->state_partition);
-            vec_push(&rows.list, row);
+    if (level_of(img) >= LEVEL_QUEUE_STARTS) {
+        FOR_EACH (old, all, count) {
+            if (old->partition != 0 || !uuid_equal(old->topic_id, topic_id))
+                continue;
+            bytes += more * (sizeof(*old) + old->group.size);
+            if (bytes > SHARES_BYTES_MAX)
+                break; /* a heartbeat asks for the rest, and reports the refusal */
+            struct image_share row = {
+                .group = old->group, .topic_id = topic_id, .epoch = epoch_take(a)};
+            for (row.partition = first; row.partition < topic->partitions_count; row.partition++) {
+                row.state_partition = state_partition_near(
+                    img, topic->partitions[row.partition].replicas[0], old->state_partition);
+                vec_push(&rows.list, row);
+            }
         }
     }
     if (rows.list.count > 0)
@@ -160,9 +162,11 @@ void shares_forget_group(struct apply *a, struct slice group)
     struct rows kept = {0};
     const struct image_share *all = image_rows(a->m->img, TABLE_deleted_shares, &count);
     /* Kept queues belong to their topic, as kept offsets do. */
-    FOR_EACH (row, all, level_of(a->m->img) < LEVEL_KEPT_QUEUES ? count : 0)
-        if (slice_equal(row->group, group))
-            vec_push(&kept.list, *row);
+    if (level_of(a->m->img) < LEVEL_KEPT_QUEUES) {
+        FOR_EACH (row, all, count)
+            if (slice_equal(row->group, group))
+                vec_push(&kept.list, *row);
+    }
     apply_remove_rows(a, TABLE_deleted_shares, kept.list.items, kept.list.count);
     vec_deinit(&kept.list);
 }

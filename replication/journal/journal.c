@@ -554,9 +554,11 @@ int journal_drain_end(struct journal *j, struct drain *drain)
 {
     atomic_fetch_add(&j->counts->of[JOURNAL_SEGMENT_SYNCS], (int64_t)drain->segments.count);
     int sync_error = drain_await(drain, 0);
-    FOR_EACH (s, drain->segments.items, fs_error_passes(sync_error) ? drain->segments.count : 0)
-        if (s->err != 0) /* another one may be deleted, and has to free its room */
-            drain_later(j, s->seg);
+    if (fs_error_passes(sync_error)) {
+        FOR_EACH (s, drain->segments.items, drain->segments.count)
+            if (s->err != 0) /* another one may be deleted, and has to free its room */
+                drain_later(j, s->seg);
+    }
     drain_drop(drain);
     if (fs_error_passes(sync_error))
         return sync_error;

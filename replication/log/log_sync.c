@@ -78,8 +78,10 @@ static void add(struct syncs *all, enum sync_kind first, enum sync_kind last, st
 static int run_all(struct syncs *all, int helpers)
 {
     int err = 0;
-    FOR_EACH (s, all->of + 1, all->count <= helpers ? MAX(all->count - 1, 0) : 0)
-        s->started = thread_start(&s->thread, &FLUSH, "flush", sync_run, s) == 0;
+    if (all->count <= helpers) {
+        FOR_EACH (s, all->of + 1, MAX(all->count - 1, 0))
+            s->started = thread_start(&s->thread, &FLUSH, "flush", sync_run, s) == 0;
+    }
     if (all->count > 0)
         sync_run(&all->of[0]);
     FOR_EACH (s, all->of, all->count)

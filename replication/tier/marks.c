@@ -158,8 +158,10 @@ static int sweep_topic(const struct tier_hands *hands, const struct tier_options
         vec_clear(&list.keys);
         err = job_call(hands, STORE_LIST, &list, outcome);
         struct store_call garbage = {0};
-        FOR_EACH (key, list.keys.items, err == 0 ? list.keys.count : 0)
-            vec_push(&garbage.keys, *key);
+        if (err == 0) {
+            FOR_EACH (key, list.keys.items, list.keys.count)
+                vec_push(&garbage.keys, *key);
+        }
         if (garbage.keys.count > 0)
             err = tier_delete(hands, options, &garbage, outcome);
         store_call_deinit(&garbage);

@@ -287,9 +287,11 @@ static void unread_sum(struct group_facts *g)
     int64_t records = 0, unknown = 0;
     FOR_EACH (o, g->offsets.items, g->offsets.count) {
         bool first = o == g->offsets.items || o[-1].topic != o->topic;
-        FOR_EACH (p, o->sizes->partitions, first ? o->topic->partitions_count : 0) {
-            records += MAX(records_of(p), 0);
-            unknown += records_of(p) < 0;
+        if (first) {
+            FOR_EACH (p, o->sizes->partitions, o->topic->partitions_count) {
+                records += MAX(records_of(p), 0);
+                unknown += records_of(p) < 0;
+            }
         }
         if (o->committed >= 0) {
             records -= MAX(records_of(&o->sizes->partitions[o->index]), 0);

@@ -8,8 +8,10 @@ static void facts_all(struct call *c, struct group_facts *groups, size_t count,
 {
     facts_members(c, groups, count);
     facts_offsets(c, groups, count);
-    FOR_EACH (g, groups, every_partition ? count : 0)
-        facts_other_partitions(c, g);
+    if (every_partition) {
+        FOR_EACH (g, groups, count)
+            facts_other_partitions(c, g);
+    }
     facts_lag(c, groups, count);
     facts_lag_ms(c, groups, count);
 }

@@ -269,13 +269,15 @@ int settings_jaas(const struct settings *s, const char *path, struct settings *t
         error = jaas_read(&j, line);
     else if (path != nullptr)
         error = jaas_file_read(&j, path, "KafkaClient", module);
-    FOR_EACH (option, j.options.items, error == nullptr ? j.options.count : 0) {
-        if (settings_want_token(s))
-            token_option_take(to, option);
-        else if (strcmp(option->key, "username") == 0)
-            settings_put(to, "sasl.username", option->value);
-        else if (strcmp(option->key, "password") == 0)
-            settings_put(to, "sasl.password", option->value);
+    if (error == nullptr) {
+        FOR_EACH (option, j.options.items, j.options.count) {
+            if (settings_want_token(s))
+                token_option_take(to, option);
+            else if (strcmp(option->key, "username") == 0)
+                settings_put(to, "sasl.username", option->value);
+            else if (strcmp(option->key, "password") == 0)
+                settings_put(to, "sasl.password", option->value);
+        }
     }
     if (error != nullptr && line != nullptr && loose_take(to, line, "username", "sasl.username")) {
         loose_take(to, line, "password", "sasl.password");

@@ -329,15 +329,17 @@ bool principal_rules_apply_kerberos(const struct principal_rules *rules, const c
     struct slice parts[PARTS_MAX + 1];
     int count = name_split(principal, parts);
     buffer_clear(name);
-    FOR_EACH (r, rules->items.items, count > 0 ? rules->items.count : 0) {
-        if (r->format == nullptr && slice_equals_text(parts[0], realm)) {
-            buffer_append_slice(name, parts[1]);
-            return true;
+    if (count > 0) {
+        FOR_EACH (r, rules->items.items, rules->items.count) {
+            if (r->format == nullptr && slice_equals_text(parts[0], realm)) {
+                buffer_append_slice(name, parts[1]);
+                return true;
+            }
+            int found =
+                r->format != nullptr && r->parts == count ? kerberos_rule_apply(r, parts, name) : 0;
+            if (found != 0)
+                return found > 0 && is_simple(buffer_slice(name));
         }
-        int found =
-            r->format != nullptr && r->parts == count ? kerberos_rule_apply(r, parts, name) : 0;
-        if (found != 0)
-            return found > 0 && is_simple(buffer_slice(name));
     }
     return false;
 }

@@ -144,7 +144,9 @@ static void mechanism_split(struct config_override *o)
     static const char *const MECHANISMS[] = {"plain", "scram-sha-256", "scram-sha-512",
                                              "oauthbearer", "gssapi"};
     char *dot = strrchr(o->listener, '.');
-    FOR_EACH (mechanism, MECHANISMS, dot != nullptr ? ARRAY_COUNT(MECHANISMS) : 0)
+    if (dot == nullptr)
+        return;
+    FOR_EACH (mechanism, MECHANISMS, ARRAY_COUNT(MECHANISMS))
         if (strcmp(dot + 1, *mechanism) == 0) {
             snprintf(o->mechanism, sizeof(o->mechanism), "%s", *mechanism);
             *dot = '\0';

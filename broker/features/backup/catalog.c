@@ -158,10 +158,12 @@ static int delete_others(const struct pruning *p)
     int err = p->how->dry_run ? 0
                               : stored_delete(p->catalog.stored, &points)
                                     ?: stored_delete(p->catalog.stored, &tails);
-    FOR_EACH (o, points.list.items, err == 0 && p->how->tells ? points.list.count : 0) {
-        time_text(o->written_ms, time);
-        fprintf(stderr, "millrace: %s the backup of %s\n",
-                p->how->dry_run ? "would delete" : "deleted", time);
+    if (err == 0 && p->how->tells) {
+        FOR_EACH (o, points.list.items, points.list.count) {
+            time_text(o->written_ms, time);
+            fprintf(stderr, "millrace: %s the backup of %s\n",
+                    p->how->dry_run ? "would delete" : "deleted", time);
+        }
     }
     vec_deinit(&points.list);
     vec_deinit(&tails.list);

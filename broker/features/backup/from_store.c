@@ -116,8 +116,8 @@ static int assign_nodes(struct coming *k)
     bool known = true;
     if (o->brokers.list.count > 0 && brokers_replace(k) != 0)
         return -EIO;
-    FOR_EACH (id, o->nodes.list.count > 0 ? o->nodes.list.items : &k->node_id,
-              MAX(o->nodes.list.count, (size_t)1))
+    const int32_t *ids = o->nodes.list.count > 0 ? o->nodes.list.items : &k->node_id;
+    FOR_EACH (id, ids, MAX(o->nodes.list.count, (size_t)1))
         if (is_among(*id, file->brokers.items, file->brokers.count))
             vec_push(&k->brokers, *id);
         else
@@ -198,9 +198,11 @@ static int check_heads(struct coming *k)
                           .reads_all = k->options->dry_run && !k->options->trusts_store,
                           .trusts_pages = !strict};
     int err = stored_generation(&k->m.stored, &k->m.file.generation);
-    FOR_EACH (log, k->m.file.logs.items, k->options->checks_tails_only ? 0 : k->m.file.logs.count)
-        if (err == 0 && log->head.size > 0)
-            err = heads_check(&heads, log);
+    if (!k->options->checks_tails_only) {
+        FOR_EACH (log, k->m.file.logs.items, k->m.file.logs.count)
+            if (err == 0 && log->head.size > 0)
+                err = heads_check(&heads, log);
+    }
     return err == 0 && strict && heads.faults > 0 ? bear_damage(k, -EBADMSG) : err;
 }
 
@@ -361,9 +363,11 @@ static void print_summary(const struct coming *k)
         longer += m->is_backup && r->log->log_end_offset > r->needed_end;
         print_log(k, r);
     }
-    FOR_EACH (gone, m->file.gone.items, k->options->take_over != nullptr ? m->file.gone.count : 0)
-        if (gone->name != nullptr)
-            printf("The deleted topic %s cannot be undeleted after a restore.\n", gone->name);
+    if (k->options->take_over != nullptr) {
+        FOR_EACH (gone, m->file.gone.items, m->file.gone.count)
+            if (gone->name != nullptr)
+                printf("The deleted topic %s cannot be undeleted after a restore.\n", gone->name);
+    }
     time_text(m->point->written_ms, taken);
     time_text(m->newest_ms, newest);
     printf("%s %" PRId64 " %spartitions; %.1f MB of them %s.\n",

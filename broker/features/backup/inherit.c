@@ -196,9 +196,11 @@ int inherit_run(struct saving *s, const struct point_file *file, bool from_last)
     int err = tails_read(&k, &tails);
     if (err == 0 && k.reason[0] != '\0')
         fprintf(stderr, "millrace: a file of an earlier backup cannot be read: %s\n", k.reason);
-    FOR_EACH (of, file->logs.items, err == 0 ? file->logs.count : 0) {
-        log_check(&k, of, saving_log(s, of));
-        log_continue(&k, saving_log(s, of));
+    if (err == 0) {
+        FOR_EACH (of, file->logs.items, file->logs.count) {
+            log_check(&k, of, saving_log(s, of));
+            log_continue(&k, saving_log(s, of));
+        }
     }
     MAP_FOR_EACH (entry, &k.followers)
         free(entry->value);

@@ -144,11 +144,13 @@ static void others_tell(const struct moment *m)
 {
     const struct restore_object *next = nullptr, *other = nullptr;
     char time[32];
-    FOR_EACH (o, m->all.list.items, m->is_backup ? m->all.list.count : 0) {
-        if (!o->is_tail && o > m->point && next == nullptr && o->written_ms > m->choice.at_ms)
-            next = o;
-        if (!o->is_tail && o < m->point && o->needs_index != m->point->needs_index)
-            other = o;
+    if (m->is_backup) {
+        FOR_EACH (o, m->all.list.items, m->all.list.count) {
+            if (!o->is_tail && o > m->point && next == nullptr && o->written_ms > m->choice.at_ms)
+                next = o;
+            if (!o->is_tail && o < m->point && o->needs_index != m->point->needs_index)
+                other = o;
+        }
     }
     if (m->choice.at_ms > 0 && next != nullptr) {
         time_text(next->written_ms, time);
@@ -316,8 +318,10 @@ void moment_deinit(struct moment *m)
 {
     downloads_deinit(&m->downloads);
     scratch_remove(m->scratch);
-    FOR_EACH (r, m->logs, m->logs != nullptr ? m->file.logs.count : 0)
-        vec_deinit(&r->sources);
+    if (m->logs != nullptr) {
+        FOR_EACH (r, m->logs, m->file.logs.count)
+            vec_deinit(&r->sources);
+    }
     free(m->logs);
     map_deinit(&m->by_key);
     vec_deinit(&m->parts.ending);

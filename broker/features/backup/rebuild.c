@@ -306,7 +306,9 @@ static int look_back(struct building *b)
         since_ms = MIN(since_ms, cut_looks_back_to_ms(*t, b->cut.log));
     struct stored_entries found = stored_objects(b->parts->stored, b->r->log);
     int err = 0;
-    FOR_EACH (e, found.list.items, since_ms < INT64_MAX ? found.list.count : 0) {
+    if (since_ms >= INT64_MAX)
+        return err;
+    FOR_EACH (e, found.list.items, found.list.count) {
         struct rebuild_source source = source_of(b->parts->stored, e);
         if (err == 0 && e->level == 0 && e->generation <= b->parts->generation &&
             e->end_offset <= b->next_offset && e->newest_ms >= since_ms)

@@ -35,8 +35,10 @@ struct action {
 static int64_t number_of(struct slice text, int64_t max)
 {
     int64_t number = text.size > 0 && text.size <= 18 ? 0 : -1;
-    FOR_EACH (digit, text.data, number == 0 ? text.size : 0)
-        number = number >= 0 && isdigit(*digit) ? number * 10 + (*digit - '0') : -1;
+    if (number == 0) {
+        FOR_EACH (digit, text.data, text.size)
+            number = number >= 0 && isdigit(*digit) ? number * 10 + (*digit - '0') : -1;
+    }
     return number <= max ? number : -1;
 }
 
@@ -579,12 +581,16 @@ void actions_run(struct mirror_task *task, const struct alter_mirror_request *in
     out->error_code = (int16_t)run(&a);
     (void)task_wait(task);
     out->findings = task_findings(task, arena, &out->findings_count);
-    FOR_EACH (it, out->findings, out->error_code != ERR_NONE ? out->findings_count : 0)
-        if (it->problem && slice_is_null(out->error_message))
-            out->error_message = it->sentence;
+    if (out->error_code != ERR_NONE) {
+        FOR_EACH (it, out->findings, out->findings_count)
+            if (it->problem && slice_is_null(out->error_message))
+                out->error_message = it->sentence;
+    }
     if (out->error_code != ERR_NONE && slice_is_null(out->error_message))
         out->error_message = SLICE("The source or the mirror has changed meanwhile. Try again.");
     out->topics = arena_need(arena, sizeof(*out->topics) * ((size_t)a.count + 1));
-    FOR_EACH (topic, a.topics, out->error_code == ERR_NONE ? a.count : 0)
+    if (out->error_code != ERR_NONE)
+        return;
+    FOR_EACH (topic, a.topics, a.count)
         out->topics[out->topics_count++] = arena_copy(arena, (*topic)->name);
 }

@@ -42,7 +42,9 @@ static double bytes_read(struct mirror_task *task, const struct metadata_respons
         FOR_EACH (dir, out->results, out->results_count) {
             FOR_EACH (t, dir->topics, dir->topics_count) {
                 struct chosen *c = map_find(chosen, t->name);
-                FOR_EACH (p, t->partitions, c != nullptr ? t->partitions_count : 0)
+                if (c == nullptr)
+                    continue;
+                FOR_EACH (p, t->partitions, t->partitions_count)
                     c->bytes += (double)p->partition_size /
                                 MAX(c->topic->partitions->replica_nodes_count, 1);
             }
@@ -56,7 +58,9 @@ static double bytes_read(struct mirror_task *task, const struct metadata_respons
 /* A source that does not know EARLIEST_LOCAL refuses it, or answers with a record's time. */
 static void offsets_take(struct chosen *c, const struct list_offsets_topic_result *t, int64_t when)
 {
-    FOR_EACH (p, t->partitions, c != nullptr ? t->partitions_count : 0) {
+    if (c == nullptr)
+        return;
+    FOR_EACH (p, t->partitions, t->partitions_count) {
         if (p->error_code != ERR_NONE || p->timestamp != -1 || p->offset < 0 ||
             p->partition_index < 0 || p->partition_index >= c->topic->partitions_count)
             continue;

@@ -142,9 +142,11 @@ static void mirror_control_published(void *state, const struct image *img)
             rest_cut(&c->topics.rest); /* a promotion may have begun */
         }
     }
-    FOR_EACH (mirror, mirrors, m->stopped ? 0 : count)
-        if (workers_find(m, mirror->name) == nullptr)
-            vec_push(&m->all_workers, workers_start(&m->parts, mirror));
+    if (!m->stopped) {
+        FOR_EACH (mirror, mirrors, count)
+            if (workers_find(m, mirror->name) == nullptr)
+                vec_push(&m->all_workers, workers_start(&m->parts, mirror));
+    }
     mutex_unlock(&m->lock);
 }
 
@@ -268,10 +270,12 @@ void mirror_control_progress(struct mirror_control *m, const struct mirror_progr
     if (c != nullptr && in->wants_offsets)
         rest_cut(&c->offsets.rest);
     mutex_unlock(&m->lock);
-    FOR_EACH (id, in->topics, img != nullptr ? in->topics_count : 0) {
-        const struct image_topic *topic = image_find_topic_by_id(img, *id);
-        if (topic != nullptr && map_put(&topics, topic->name, (void *)topic) == nullptr)
-            count += topic->partitions_count;
+    if (img != nullptr) {
+        FOR_EACH (id, in->topics, in->topics_count) {
+            const struct image_topic *topic = image_find_topic_by_id(img, *id);
+            if (topic != nullptr && map_put(&topics, topic->name, (void *)topic) == nullptr)
+                count += topic->partitions_count;
+        }
     }
     out->partitions = mirror_progress_partition_array(arena, count);
     MAP_FOR_EACH (entry, &topics)

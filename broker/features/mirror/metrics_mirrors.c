@@ -61,12 +61,16 @@ static void mirror_print(struct exposition *e, enum family family, const struct 
         metric_label(e, "state", slice_from_text(mirror_state_name(state)));
         metric_value(e, s->topics[state]);
     }
-    FOR_EACH (it, p->findings, family == PROBLEMS ? p->findings_count : 0)
-        value += it->problem;
-    FOR_EACH (it, p->partitions, family == PROBLEMS ? p->partitions_count : 0)
-        stuck = stuck || it->why.size > 0;
-    FOR_EACH (it, p->forgotten, family == FORGOTTEN ? p->forgotten_count : 0)
-        value += (double)it->records;
+    if (family == PROBLEMS) {
+        FOR_EACH (it, p->findings, p->findings_count)
+            value += it->problem;
+        FOR_EACH (it, p->partitions, p->partitions_count)
+            stuck = stuck || it->why.size > 0;
+    }
+    if (family == FORGOTTEN) {
+        FOR_EACH (it, p->forgotten, p->forgotten_count)
+            value += (double)it->records;
+    }
     if (family >= OFFSETS_AGE && value >= 0) {
         row(e, family, s);
         metric_real(e, value + stuck);

@@ -104,7 +104,9 @@ static void brokers_hear(struct mirror_task *task, const struct progress *progre
         }
         FOR_EACH (it, said->forgotten, said->forgotten_count) {
             const struct image_topic *topic = image_find_topic_by_id(task->img, it->topic_id);
-            FOR_EACH (t, out->topics, topic != nullptr ? out->topics_count : 0)
+            if (topic == nullptr)
+                continue;
+            FOR_EACH (t, out->topics, out->topics_count)
                 t->forgotten = slice_equal(t->name, topic->name) ? it->records : t->forgotten;
         }
     }

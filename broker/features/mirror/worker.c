@@ -352,8 +352,10 @@ void workers_free(struct mirror_workers *c)
 {
     struct worker *all[] = {&c->offsets, &c->topics, &c->schemas};
     workers_end(c);
-    FOR_EACH (w, all, c->running > 0 ? ARRAY_COUNT(all) : 0)
-        task_cancel(&(*w)->task);
+    if (c->running > 0) {
+        FOR_EACH (w, all, ARRAY_COUNT(all))
+            task_cancel(&(*w)->task);
+    }
     FOR_EACH (w, all, ARRAY_COUNT(all))
         pthread_join((*w)->thread, nullptr);
     FOR_EACH (w, all, ARRAY_COUNT(all)) {

@@ -40,7 +40,9 @@ static void figures_begin(struct survey_part *p)
         queue_stats_own(p->from->subsystems->queues, p->question, p->arena);
     queue_stats_take(stats, &own);
     const struct queue_row *rows = queue_stats_of(stats, SLICE_NULL, &count);
-    FOR_EACH (row, rows, p->led ? 0 : count)
+    if (p->led)
+        return;
+    FOR_EACH (row, rows, count)
         if (row->leader >= 0 && row->leader != p->from->self->id &&
             !ids_contain(p->asked.items, (int)p->asked.count, row->leader))
             vec_push(&p->asked, row->leader);

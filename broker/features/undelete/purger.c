@@ -149,9 +149,11 @@ static void turn(evutil_socket_t fd, short what, void *arg)
     const struct deleted_topic *rows = image_deleted_topics(img, &count);
     if (img->slots[0].node_id == p->parts.self->id)
         purge_expired(p, rows, count);
-    FOR_EACH (dir, p->dirs, count > 0 ? replicas_dirs_count(p->parts.replicas) : 0)
-        if (!atomic_exchange(&dir->busy, true))
-            work_queue_add(work_queue_for(p->queue, dir->index), dir_watch, dir);
+    if (count > 0) {
+        FOR_EACH (dir, p->dirs, replicas_dirs_count(p->parts.replicas))
+            if (!atomic_exchange(&dir->busy, true))
+                work_queue_add(work_queue_for(p->queue, dir->index), dir_watch, dir);
+    }
     if (count > 0)
         evtimer_add(p->timer, &TURN);
     image_unref(img);

@@ -94,18 +94,19 @@ static void conclude(struct patrol *p)
     struct image *img = quorum_image(p->parts.quorum);
     const struct image_topic *topic = image_find_topic_by_id(img, p->place.topic_id);
     bool equal = true, doubtful = false, different = false;
-    FOR_EACH (r, p->comparison.replicas.items,
-              topic != nullptr ? p->comparison.replicas.count : 0) {
-        equal = equal && r->verdict == VERDICT_EQUAL;
-        /* A broker that does not scrub refuses the next time, too. */
-        doubtful = doubtful || (r->verdict != VERDICT_EQUAL && r->verdict != VERDICT_REFUSED);
-        different = different || verdict_is_difference(r->verdict);
-        if (verdict_is_difference(r->verdict))
-            LOG_ERROR("the replicas of a partition are not equal",
-                      "topic=" SLICE_FMT " partition=%d broker=%d result=%s offset=%lld "
-                      "manual=docs/operations.md",
-                      SLICE_ARG(topic->name), p->place.index, r->node_id, verdict_name(r->verdict),
-                      (long long)r->offset);
+    if (topic != nullptr) {
+        FOR_EACH (r, p->comparison.replicas.items, p->comparison.replicas.count) {
+            equal = equal && r->verdict == VERDICT_EQUAL;
+            /* A broker that does not scrub refuses the next time, too. */
+            doubtful = doubtful || (r->verdict != VERDICT_EQUAL && r->verdict != VERDICT_REFUSED);
+            different = different || verdict_is_difference(r->verdict);
+            if (verdict_is_difference(r->verdict))
+                LOG_ERROR("the replicas of a partition are not equal",
+                          "topic=" SLICE_FMT " partition=%d broker=%d result=%s offset=%lld "
+                          "manual=docs/operations.md",
+                          SLICE_ARG(topic->name), p->place.index, r->node_id,
+                          verdict_name(r->verdict), (long long)r->offset);
+        }
     }
     image_unref(img);
     doubt_set(p, p->place, doubtful, different);
@@ -186,10 +187,11 @@ static void begin_next(struct patrol *p, const struct image *img)
     comparison_init(&p->comparison, rng_system_uuid(), p->place.topic_id, p->place.index, true);
     if (part != nullptr && part->leader >= 0)
         comparison_add(&p->comparison, part->leader, true);
-    FOR_EACH (id, part != nullptr ? part->replicas : nullptr,
-              part != nullptr ? part->replicas_count : 0)
-        if (*id != part->leader)
-            comparison_add(&p->comparison, *id, ids_contain(part->isr, part->isr_count, *id));
+    if (part != nullptr) {
+        FOR_EACH (id, part->replicas, part->replicas_count)
+            if (*id != part->leader)
+                comparison_add(&p->comparison, *id, ids_contain(part->isr, part->isr_count, *id));
+    }
     p->comparing = true;
     go_on(p);
 }

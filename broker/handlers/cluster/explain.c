@@ -86,8 +86,10 @@ static void fill(struct gathering *g)
     FOR_EACH (id, g->unavailable, g->unavailable_count)
         why_say(&w, WHY_FACT, "Node %d did not answer, so its information is missing here.", *id);
     out->reasons = explain_reason_array(&req->arena, (int32_t)w.reasons.count);
-    FOR_EACH (reason, w.reasons.items, out->error_code == ERR_NONE ? w.reasons.count : 0)
-        out->reasons[out->reasons_count++] = *reason;
+    if (out->error_code == ERR_NONE) {
+        FOR_EACH (reason, w.reasons.items, w.reasons.count)
+            out->reasons[out->reasons_count++] = *reason;
+    }
     why_deinit(&w);
 }
 

@@ -48,11 +48,13 @@ static void list_add(struct buffer *list, const char *separator, struct slice na
 static void status_extend(struct request *req, const char *what, struct buffer *list)
 {
     struct streams_group_heartbeat_response *out = req->out;
-    FOR_EACH (status, out->status, list->size > 0 ? out->status_count : 0)
-        if (status->status_code == STREAMS_MISSING_INTERNAL_TOPICS)
-            status->status_detail =
-                arena_printf(&req->arena, SLICE_FMT "; %s " SLICE_FMT ".",
-                             SLICE_ARG(status->status_detail), what, SLICE_ARG(buffer_slice(list)));
+    if (list->size > 0) {
+        FOR_EACH (status, out->status, out->status_count)
+            if (status->status_code == STREAMS_MISSING_INTERNAL_TOPICS)
+                status->status_detail = arena_printf(&req->arena, SLICE_FMT "; %s " SLICE_FMT ".",
+                                                     SLICE_ARG(status->status_detail), what,
+                                                     SLICE_ARG(buffer_slice(list)));
+    }
     buffer_deinit(list);
 }
 

@@ -296,8 +296,9 @@ static bool session_update(struct fetch_sessions *fs, struct fetch_session *s,
     for (int i = 0; held && i < in->topics_count; i++)
         held = session_add(s, &scratch, &in->topics[i]);
     FOR_EACH (t, in->forgotten_topics_data, in->forgotten_topics_data_count)
-        FOR_EACH (p, t->partitions, is_too_long(t->topic) ? 0 : t->partitions_count)
-            session_forget(s, key_of(&scratch, t->topic, t->topic_id, s->by_id, *p));
+        if (!is_too_long(t->topic))
+            FOR_EACH (p, t->partitions, t->partitions_count)
+                session_forget(s, key_of(&scratch, t->topic, t->topic_id, s->by_id, *p));
     buffer_deinit(&scratch);
     if (s->bytes != before)
         fs->bytes += s->bytes - before;

@@ -357,7 +357,9 @@ static bool check_ahead(struct request *req, struct produce_scratch *scratch)
     FOR_EACH (t, in->topic_data, in->topic_data_count) {
         bool is_judged = scratch->validation != nullptr && validation_is_on(topic_of(req, t));
         size_t weight = is_judged ? JUDGED_WEIGHT : 1;
-        FOR_EACH (p, t->partition_data, may_move || is_judged ? t->partition_data_count : 0) {
+        if (!may_move && !is_judged)
+            continue;
+        FOR_EACH (p, t->partition_data, t->partition_data_count) {
             struct batch_header h;
             struct replica *r;
             bool is_packed =
@@ -522,8 +524,9 @@ static bool may_mistake_id(struct request *req, const struct produce_request *in
         return false;
     if (req->conn->first_produce_index == 0)
         req->conn->first_produce_index = req->image->index;
-    FOR_EACH (t, in->topic_data,
-              req->image->lists[TABLE_undeleted_topics] ? in->topic_data_count : 0) {
+    if (!req->image->lists[TABLE_undeleted_topics])
+        return false;
+    FOR_EACH (t, in->topic_data, in->topic_data_count) {
         const struct undeleted_topic *row = image_find_undeleted(req->image, t->topic_id);
         if (row != nullptr && row->renamed_index > req->conn->first_produce_index)
             return true;

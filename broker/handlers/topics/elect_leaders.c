@@ -222,8 +222,10 @@ HANDLER(elect_leaders)
     }
     int32_t count = in->topic_partitions_count < 0 ? all_topics(req, out) : named_topics(req, out);
     struct electing *e = electing_new(req, out, count);
-    FOR_EACH (p, e->partitions, unclean ? 0 : count)
-        submissions_await_handover(req, all, p->topic, p->partition);
+    if (!unclean) {
+        FOR_EACH (p, e->partitions, count)
+            submissions_await_handover(req, all, p->topic, p->partition);
+    }
     if (count > 0) {
         struct elect_leaders c = {
             .unclean = unclean, .partitions = e->partitions, .partitions_count = count};

@@ -189,12 +189,14 @@ static bool names_coming(const struct request *req, const struct metadata_reques
 {
     struct image *newest = nullptr;
     bool coming = false;
-    FOR_EACH (t, in->topics, creates(req, in) ? in->topics_count : 0) {
-        if (coming || is_by_id(t) || image_find_topic(req->image, t->name) != nullptr)
-            continue;
-        if (newest == nullptr)
-            newest = quorum_image(req->node->quorum);
-        coming = image_find_topic(newest, t->name) != nullptr;
+    if (creates(req, in)) {
+        FOR_EACH (t, in->topics, in->topics_count) {
+            if (coming || is_by_id(t) || image_find_topic(req->image, t->name) != nullptr)
+                continue;
+            if (newest == nullptr)
+                newest = quorum_image(req->node->quorum);
+            coming = image_find_topic(newest, t->name) != nullptr;
+        }
     }
     image_unref(newest);
     return coming;

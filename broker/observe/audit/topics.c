@@ -11,9 +11,11 @@ AUDIT(create_topics)
         if (o->num_partitions > 0)
             audit_add(&a->change, "partitions=%d replicas=%d", o->num_partitions,
                       o->replication_factor);
-        FOR_EACH (c, t->configs, o->error_code == ERR_NONE ? t->configs_count : 0)
-            audit_add(&a->change, SLICE_FMT "=" SLICE_FMT, SLICE_ARG(c->name),
-                      SLICE_ARG(config_value_trim(c->value)));
+        if (o->error_code == ERR_NONE) {
+            FOR_EACH (c, t->configs, t->configs_count)
+                audit_add(&a->change, SLICE_FMT "=" SLICE_FMT, SLICE_ARG(c->name),
+                          SLICE_ARG(config_value_trim(c->value)));
+        }
         audit_entry(a, o->error_code, "topic", o->name, "it was created");
     }
 }

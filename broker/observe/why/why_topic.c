@@ -160,7 +160,9 @@ static void behind_tell(struct why *w, const struct why_span *s)
     struct map brokers = {0};
     for (int32_t i = s->first; i < s->end; i++) {
         const struct image_partition *p = &s->topic->partitions[i];
-        FOR_EACH (id, p->replicas, p->leader >= 0 ? p->replicas_count : 0) {
+        if (p->leader < 0)
+            continue;
+        FOR_EACH (id, p->replicas, p->replicas_count) {
             if (ids_contain(p->isr, p->isr_count, *id) ||
                 ids_contain(p->adding, p->adding_count, *id))
                 continue;

@@ -131,7 +131,9 @@ static bool differs(const struct before *b, const struct consumer_member *m)
 static void note_given_up(struct consumer_member *m, const struct partition_set *had,
                           const struct image *img)
 {
-    FOR_EACH (p, had->items, m->is_classic ? 0 : had->count) {
+    if (m->is_classic)
+        return;
+    FOR_EACH (p, had->items, had->count) {
         const struct image_topic *topic = image_find_topic_by_id(img, p->topic);
         if (topic != nullptr && consumer_member_holds(m, p->topic, p->index) == nullptr)
             given_up_add(&m->given_up, topic->name, p->index);

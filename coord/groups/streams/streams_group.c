@@ -150,7 +150,9 @@ static bool tasks_read(const struct streams_group *g, const struct streams_membe
                           "Subtopology " SLICE_FMT " does not exist in the topology.",
                           SLICE_ARG(ids->subtopology_id));
         struct uuid key = task_key(role, position);
-        FOR_EACH (index, ids->partitions, position >= 0 ? ids->partitions_count : 0) {
+        if (position < 0)
+            continue;
+        FOR_EACH (index, ids->partitions, ids->partitions_count) {
             int32_t count = g->topology->subtopologies[position].tasks_count;
             if (ready && (*index < 0 || *index >= count) &&
                 partition_set_find(&m->assigned, key, *index) == nullptr &&
@@ -311,7 +313,9 @@ enum error_code streams_group_check_commit(const struct streams_group *g, struct
         return ERR_UNSUPPORTED_VERSION;
     if (epoch > m->epoch || epoch < 0)
         return ERR_STALE_MEMBER_EPOCH;
-    FOR_EACH (row, c->offsets, epoch < m->epoch ? c->offsets_count : 0)
+    if (epoch >= m->epoch)
+        return ERR_NONE;
+    FOR_EACH (row, c->offsets, c->offsets_count)
         if (!had_task(g, m, epoch, row))
             return ERR_STALE_MEMBER_EPOCH;
     return ERR_NONE;

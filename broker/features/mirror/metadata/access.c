@@ -111,8 +111,10 @@ static bool acls_follow(struct mirror_task *task, const struct describe_acls_res
     bool done = task->dry || acls_change(task, new, &gone);
     for (int i = 0; i < 3; i++) {
         struct acls *acls = i < 2 ? &new[i] : &gone;
-        FOR_EACH (acl, acls->list.items, task->dry && task->exists ? acls->list.count : 0)
-            acl_tell(task, acl, i < 2 ? "is missing here" : "is gone at the source");
+        if (task->dry && task->exists) {
+            FOR_EACH (acl, acls->list.items, acls->list.count)
+                acl_tell(task, acl, i < 2 ? "is missing here" : "is gone at the source");
+        }
         vec_deinit(&acls->list);
     }
     map_deinit(&there);
@@ -221,12 +223,16 @@ bool quotas_copy(struct mirror_task *task, int32_t *count)
                            "DESCRIBE_CONFIGS on the cluster. Or add --without quotas");
     FOR_EACH (entry, out->entries, out->entries_count)
         entry_follow(task, entry, &there);
-    FOR_EACH (r, all != nullptr ? all->items : nullptr, all != nullptr ? all->count : 0) {
-        FOR_EACH (it, r->configs, r->kind == RESOURCE_QUOTA ? r->configs_count : 0) {
-            struct slice key = quota_key(task, r->name, it->name);
-            if (map_find(&there, key) == nullptr &&
-                slice_equal(ledger_get(task, LEDGER_QUOTA, key), it->value))
-                quota_change(task, r->name, it->name, SLICE_NULL);
+    if (all != nullptr) {
+        FOR_EACH (r, all->items, all->count) {
+            if (r->kind != RESOURCE_QUOTA)
+                continue;
+            FOR_EACH (it, r->configs, r->configs_count) {
+                struct slice key = quota_key(task, r->name, it->name);
+                if (map_find(&there, key) == nullptr &&
+                    slice_equal(ledger_get(task, LEDGER_QUOTA, key), it->value))
+                    quota_change(task, r->name, it->name, SLICE_NULL);
+            }
         }
     }
     *count = (int32_t)there.count;
@@ -238,10 +244,14 @@ void access_hand_over(struct mirror_task *task, bool with_acls, bool with_quotas
 {
     int count;
     const struct acl *acls = image_acls(task->img, &count);
-    FOR_EACH (acl, acls, with_acls ? count : 0)
-        ledger_put(task, LEDGER_ACL, acl_key(task, acl), SLICE("made"));
+    if (with_acls) {
+        FOR_EACH (acl, acls, count)
+            ledger_put(task, LEDGER_ACL, acl_key(task, acl), SLICE("made"));
+    }
     const struct image_resource *quotas = image_resources_of(task->img, RESOURCE_QUOTA, &count);
-    FOR_EACH (r, quotas, with_quotas ? count : 0)
+    if (!with_quotas)
+        return;
+    FOR_EACH (r, quotas, count)
         FOR_EACH (it, r->configs, r->configs_count)
             ledger_put(task, LEDGER_QUOTA, quota_key(task, r->name, it->name), it->value);
 }

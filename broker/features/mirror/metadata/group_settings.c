@@ -91,10 +91,12 @@ bool group_settings_copy_all(struct mirror_task *task)
         if (!slice_is_null(ledger_get(task, LEDGER_GROUP, r->name)))
             map_put(&groups, r->name, task);
     const struct image_share *rows = image_shares(task->img, &count);
-    FOR_EACH (row, rows, listed ? 0 : count)
-        if ((row == rows || !slice_equal(row->group, row[-1].group)) &&
-            !slice_is_null(ledger_get(task, LEDGER_QUEUE, row->group)))
-            map_put(&groups, row->group, task);
+    if (!listed) {
+        FOR_EACH (row, rows, count)
+            if ((row == rows || !slice_equal(row->group, row[-1].group)) &&
+                !slice_is_null(ledger_get(task, LEDGER_QUEUE, row->group)))
+                map_put(&groups, row->group, task);
+    }
     struct slice *names = TASK_ARRAY(task, struct slice, groups.count);
     count = 0;
     MAP_FOR_EACH (entry, &groups)

@@ -90,10 +90,12 @@ static int offsets_kinds(const struct services *parts, const struct image *img, 
     struct committed_offset *rows = nullptr;
     int count = 0, kinds = 0;
     bool read = quorum_read_offsets(parts->quorum, group, &arena, &rows, &count) == 0;
-    FOR_EACH (row, rows, read ? count : 0) {
-        const struct image_topic *topic = image_find_topic(img, row->topic);
-        if (topic_is_mirrored(topic) && slice_equal(topic->mirror->name, mirror))
-            kinds |= row->expire_time_ms == COPIED ? HAS_COPIED : HAS_OWN;
+    if (read) {
+        FOR_EACH (row, rows, count) {
+            const struct image_topic *topic = image_find_topic(img, row->topic);
+            if (topic_is_mirrored(topic) && slice_equal(topic->mirror->name, mirror))
+                kinds |= row->expire_time_ms == COPIED ? HAS_COPIED : HAS_OWN;
+        }
     }
     arena_deinit(&arena);
     return read ? kinds : HAS_COPIED;
@@ -164,8 +166,9 @@ static void unlisted_add(struct round *r, struct map *gate)
     const struct find_coordinator_response *out =
         in.coordinator_keys_count > 0 ? task_ask(task, SOURCE_ANY, API_FIND_COORDINATOR, &in)
                                       : nullptr;
-    FOR_EACH (it, out != nullptr ? out->coordinators : nullptr,
-              out != nullptr ? out->coordinators_count : 0) {
+    if (out == nullptr)
+        return;
+    FOR_EACH (it, out->coordinators, out->coordinators_count) {
         struct gate_group *waiting = map_remove(gate, it->key);
         struct found group = {it->key, it->node_id, .waiting = waiting};
         if (waiting != nullptr && it->error_code == ERR_NONE)
@@ -190,17 +193,20 @@ static void some_fetch(struct round *r, struct found *groups, int32_t count, boo
     if (in.groups_count == 0)
         return;
     const struct offset_fetch_response *out = task_ask(task, groups->broker, API_OFFSET_FETCH, &in);
-    FOR_EACH (it, out != nullptr ? out->groups : nullptr, out != nullptr ? out->groups_count : 0) {
-        struct found *group = map_find(&by_id, it->group_id);
-        if (group != nullptr &&
-            (it->error_code == ERR_NONE || it->error_code == ERR_GROUP_ID_NOT_FOUND))
-            group->offsets = it;
-        else if (group != nullptr && group->listed)
-            task_denied(task, it->error_code,
-                        (const char *)arena_printf(&task->arena, "the offsets of group " SLICE_FMT,
-                                                   SLICE_ARG(it->group_id))
-                            .data,
-                        "DESCRIBE on it. Or leave it out with --groups");
+    if (out != nullptr) {
+        FOR_EACH (it, out->groups, out->groups_count) {
+            struct found *group = map_find(&by_id, it->group_id);
+            if (group != nullptr &&
+                (it->error_code == ERR_NONE || it->error_code == ERR_GROUP_ID_NOT_FOUND))
+                group->offsets = it;
+            else if (group != nullptr && group->listed)
+                task_denied(task, it->error_code,
+                            (const char *)arena_printf(&task->arena,
+                                                       "the offsets of group " SLICE_FMT,
+                                                       SLICE_ARG(it->group_id))
+                                .data,
+                            "DESCRIBE on it. Or leave it out with --groups");
+        }
     }
     FOR_EACH (group, groups, count)
         r->whole = r->whole && (group->offsets != nullptr || !group->listed);
@@ -213,8 +219,10 @@ static void unstable_note(struct round *r, struct found *g)
     FOR_EACH (t, g->offsets->topics, g->offsets->topics_count) {
         const struct image_topic *topic = image_find_topic(r->task->img, t->name);
         bool owned = task_owns(r->task, topic) && pair_copies_offsets(topic), unstable = false;
-        FOR_EACH (p, t->partitions, owned ? t->partitions_count : 0)
-            unstable = unstable || p->error_code == ERR_UNSTABLE_OFFSET_COMMIT;
+        if (owned) {
+            FOR_EACH (p, t->partitions, t->partitions_count)
+                unstable = unstable || p->error_code == ERR_UNSTABLE_OFFSET_COMMIT;
+        }
         g->unsettled = g->unsettled || unstable;
         if (!unstable || topic_mirror_state(topic) != MIRROR_CLOSING)
             continue;
@@ -230,9 +238,11 @@ static void unstable_note(struct round *r, struct found *g)
 static void some_read(struct round *r, struct found *groups, int32_t count)
 {
     some_fetch(r, groups, count, true);
-    FOR_EACH (g, groups, r->everyone ? 0 : count)
-        if (g->offsets != nullptr)
-            unstable_note(r, g);
+    if (!r->everyone) {
+        FOR_EACH (g, groups, count)
+            if (g->offsets != nullptr)
+                unstable_note(r, g);
+    }
     some_fetch(r, groups, count, false);
 }
 
@@ -290,17 +300,19 @@ static void changes_choose(struct mirror_task *task, struct found *g)
     bool members = groups_stored_members(task->parts->groups, g->id) > 0;
     bool had_members = offsets_are_ours(task->parts, g->id, false);
     int32_t kept = 0;
-    FOR_EACH (row, g->changed, members ? 0 : g->changed_count) {
-        if (takes(g, row, had_members))
-            g->changed[kept++] = *row;
-        else if (topic_is_mirrored(row->topic) && row->there->committed_offset > row->here)
-            task_problem(task,
-                         "Group " SLICE_FMT " has offset %lld of topic " SLICE_FMT
-                         ", partition %d, at the source, and has committed %lld here. To take the "
-                         "source's, delete the group here.",
-                         SLICE_ARG(g->id), (long long)row->there->committed_offset,
-                         SLICE_ARG(row->topic->name), row->there->partition_index,
-                         (long long)row->here);
+    if (!members) {
+        FOR_EACH (row, g->changed, g->changed_count) {
+            if (takes(g, row, had_members))
+                g->changed[kept++] = *row;
+            else if (topic_is_mirrored(row->topic) && row->there->committed_offset > row->here)
+                task_problem(
+                    task,
+                    "Group " SLICE_FMT " has offset %lld of topic " SLICE_FMT
+                    ", partition %d, at the source, and has committed %lld here. To take the "
+                    "source's, delete the group here.",
+                    SLICE_ARG(g->id), (long long)row->there->committed_offset,
+                    SLICE_ARG(row->topic->name), row->there->partition_index, (long long)row->here);
+        }
     }
     if (g->has_members && had_members && (members || kept < g->changed_count))
         task_problem(task,
@@ -320,7 +332,9 @@ static void topic_compare(struct round *r, struct found *g,
     g->reads_ours = g->reads_ours || owned;
     g->reads_others = g->reads_others || !owned;
     g->doubtful = g->doubtful || (topic == nullptr && topics_choose(task, t->name));
-    FOR_EACH (p, t->partitions, owned ? t->partitions_count : 0) {
+    if (!owned)
+        return;
+    FOR_EACH (p, t->partitions, t->partitions_count) {
         struct committed_offset key = {.topic = t->name, .partition = p->partition_index};
         const struct committed_offset *here =
             count > 0 ? bsearch(&key, rows, (size_t)count, sizeof(*rows), row_order) : nullptr;
@@ -445,8 +459,10 @@ static bool groups_hand_over(struct mirror_task *task, const struct image_topic 
                              int32_t count, bool expels)
 {
     struct handing h = {0};
-    FOR_EACH (topic, topics, task_copies(task, "groups") ? count : 0)
-        map_put(&h.topics, (*topic)->name, &h);
+    if (task_copies(task, "groups")) {
+        FOR_EACH (topic, topics, count)
+            map_put(&h.topics, (*topic)->name, &h);
+    }
     bool read = quorum_each_offset(task->parts->quorum, reader_note, &h) == 0;
     MAP_FOR_EACH (entry, &h.groups) {
         if (!read || (task->groups != nullptr && !regex_matches(task->groups, entry->key)))

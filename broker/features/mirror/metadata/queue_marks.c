@@ -87,7 +87,9 @@ bool queue_marks_tell(struct mirror_task *task, struct marks_scope scope)
     const struct image_share *rows = slice_is_null(scope.group)
                                          ? image_shares(task->img, &count)
                                          : image_shares_of(task->img, scope.group, &count);
-    FOR_EACH (row, rows, task_copies(task, "groups") && task_copies(task, "queues") ? count : 0) {
+    if (!task_copies(task, "groups") || !task_copies(task, "queues"))
+        return good;
+    FOR_EACH (row, rows, count) {
         const struct image_topic *topic = image_find_topic_by_id(task->img, row->topic_id);
         if (task_owns(task, topic) && topic_is_mirrored(topic) && is_in(&scope, topic->name))
             good &= row_tell(task, row, topic->name, scope.accepted);

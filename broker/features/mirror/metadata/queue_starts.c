@@ -160,7 +160,9 @@ static void broker_ask(struct mirror_task *task, struct map *all, int32_t broker
     }
     const struct describe_share_group_offsets_response *out =
         task_ask(task, broker, API_DESCRIBE_SHARE_GROUP_OFFSETS, &in);
-    FOR_EACH (g, out != nullptr ? out->groups : nullptr, out != nullptr ? out->groups_count : 0) {
+    if (out == nullptr)
+        return;
+    FOR_EACH (g, out->groups, out->groups_count) {
         struct copied_queue *q = map_find(all, g->group_id);
         if (q != nullptr && (g->error_code == ERR_NONE || g->error_code == ERR_GROUP_ID_NOT_FOUND))
             q->starts = g;
@@ -254,7 +256,9 @@ static void queue_compare(struct mirror_task *task, struct copied_queue *q,
                     (uuid_is_zero(t->topic_id) || choice_is_source(topic, t->topic_id));
         q->reads_ours = q->reads_ours || ours;
         q->doubtful = q->doubtful || (topic == nullptr && topics_choose(task, t->topic_name));
-        FOR_EACH (p, t->partitions, ours ? t->partitions_count : 0)
+        if (!ours)
+            continue;
+        FOR_EACH (p, t->partitions, t->partitions_count)
             start_compare(task, q, topic, p, progress);
     }
     if (q->reads_ours && q->source.has_members && q->here.has_members)
@@ -361,8 +365,10 @@ bool queue_starts_copy(struct mirror_task *task, const struct queues_round *roun
     struct map all = {0};
     struct progress progress = {0};
     bool whole = true;
-    FOR_EACH (it, round->listed, task_copies(task, "queues") ? round->listed_count : 0)
-        queue_add(task, &all, *it);
+    if (task_copies(task, "queues")) {
+        FOR_EACH (it, round->listed, round->listed_count)
+            queue_add(task, &all, *it);
+    }
     unlisted_add(task, &all, round->reached);
     FOR_EACH (w, round->waiting, round->waiting_count) {
         struct copied_queue *q = w->open ? map_remove(&all, w->id) : map_find(&all, w->id);
@@ -492,12 +498,13 @@ static bool groups_lower(struct mirror_task *task, const struct command_mirrored
         map_put(&by_id, MAP_KEY(t->topic_id), (void *)t);
     for (int i = 0; i < all; i++)
         earlier[i] = rows[i].start_offset;
-    FOR_EACH (q, point != nullptr ? point->queues : nullptr,
-              point != nullptr ? point->queues_count : 0) {
-        const struct image_share *row =
-            image_find_share(task->img, q->group, q->topic_id, q->partition);
-        if (row != nullptr)
-            earlier[row - rows] = MIN(row->start_offset, q->start_offset);
+    if (point != nullptr) {
+        FOR_EACH (q, point->queues, point->queues_count) {
+            const struct image_share *row =
+                image_find_share(task->img, q->group, q->topic_id, q->partition);
+            if (row != nullptr)
+                earlier[row - rows] = MIN(row->start_offset, q->start_offset);
+        }
     }
     for (int i = 0; count > 0 && i < all; i += some) {
         (void)image_shares_of(task->img, rows[i].group, &some);

@@ -30,9 +30,11 @@ const bool *topics_confirm(struct mirror_task *task, const struct image_topic **
         count > 0 ? topics_ask(task, topics, count, false) : nullptr;
     bool *same = TASK_ARRAY(task, bool, count);
     struct map by_name = {0};
-    FOR_EACH (source, m != nullptr ? m->topics : nullptr, m != nullptr ? m->topics_count : 0)
-        if (source->error_code == ERR_NONE)
-            map_put(&by_name, source->name, source);
+    if (m != nullptr) {
+        FOR_EACH (source, m->topics, m->topics_count)
+            if (source->error_code == ERR_NONE)
+                map_put(&by_name, source->name, source);
+    }
     for (int32_t i = 0; i < count; i++) {
         const struct metadata_topic_result *source = map_find(&by_name, topics[i]->name);
         same[i] = source != nullptr && choice_is_source(topics[i], source->topic_id);

@@ -21,7 +21,9 @@ int64_t *cuts_find(struct mirror_task *task, const struct image_topic *topic,
             in.epochs[in.epochs_count++] =
                 (struct mirror_progress_epoch){topic->id, i, ends[i].epoch};
     }
-    FOR_EACH (b, progress->brokers, in.epochs_count > 0 ? progress->count : 0) {
+    if (in.epochs_count == 0)
+        return cuts;
+    FOR_EACH (b, progress->brokers, progress->count) {
         struct question q = {b->broker, .in = &in};
         task_ask_peers(task, API_MIRROR_PROGRESS, &q, b->out != nullptr);
         const struct mirror_progress_response *out = q.out;

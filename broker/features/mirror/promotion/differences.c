@@ -86,9 +86,11 @@ static void copies_freshen(struct mirror_task *task, const struct alter_mirror_r
     const struct image_topic **topics = task_topics(task, MIRROR_BIT(MIRROR_FOLLOWING), &count);
     FOR_EACH (name, in->topics, in->topics_count)
         map_put(&named, *name, task);
-    FOR_EACH (topic, topics, task_is_paused(task) ? 0 : count)
-        if (named.count == 0 || map_find(&named, (*topic)->name) != nullptr)
-            topics[chosen++] = *topic;
+    if (!task_is_paused(task)) {
+        FOR_EACH (topic, topics, count)
+            if (named.count == 0 || map_find(&named, (*topic)->name) != nullptr)
+                topics[chosen++] = *topic;
+    }
     map_deinit(&named);
     (void)settings_copy(task, topics, chosen);
     if (!task_is_paused(task))

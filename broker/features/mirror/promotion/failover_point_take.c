@@ -128,7 +128,9 @@ static bool broker_scan(struct taking *t, int32_t broker)
             return false;
         FOR_EACH (topic, out->responses, out->responses_count) {
             struct scan *scans = map_find(&t->scans, topic->topic);
-            FOR_EACH (p, topic->partitions, scans != nullptr ? topic->partitions_count : 0) {
+            if (scans == nullptr)
+                continue;
+            FOR_EACH (p, topic->partitions, topic->partitions_count) {
                 if (image_find_partition(image_find_topic(t->task->img, topic->topic),
                                          p->partition_index) != nullptr)
                     moved = batches_see(t, &scans[p->partition_index], p->records.bytes) || moved;
@@ -182,7 +184,9 @@ static void offsets_keep(struct taking *t, const struct mirror_facts_response *m
 {
     struct mirror_facts_response *point = t->point;
     point->offsets = TASK_ARRAY(t->task, struct mirror_facts_offset, moment->offsets_count);
-    FOR_EACH (o, moment->offsets, task_copies(t->task, "groups") ? moment->offsets_count : 0)
+    if (!task_copies(t->task, "groups"))
+        return;
+    FOR_EACH (o, moment->offsets, moment->offsets_count)
         if (map_find(&t->scans, o->topic) != nullptr &&
             (t->task->groups == nullptr || regex_matches(t->task->groups, o->group)))
             point->offsets[point->offsets_count++] = *o;

@@ -152,7 +152,9 @@ int64_t failover_point_age_ms(struct mirror_task *task, const struct mirror_fact
     int64_t age_ms = -1;
     FOR_EACH (b, progress->brokers, progress->count) {
         const struct mirror_progress_response *said = b->out;
-        FOR_EACH (then, point->clocks, said != nullptr ? point->clocks_count : 0)
+        if (said == nullptr)
+            continue;
+        FOR_EACH (then, point->clocks, point->clocks_count)
             if (uuid_equal(then->incarnation, said->incarnation))
                 age_ms = MAX(age_ms, said->monotonic_ms - then->monotonic_ms);
     }

@@ -107,20 +107,22 @@ static int32_t look_once(struct turning *t)
     int32_t endless = 0;
     t->facts = facts;
     (void)task_refresh(task);
-    FOR_EACH (p, t->pairs, facts != nullptr ? t->count : 0) {
-        struct slice name = p->ours->name;
-        p->theirs = facts_find(facts, name);
-        p->ours = image_find_topic_by_id(task->img, p->ours->id);
-        if (p->ours == nullptr || p->theirs == nullptr) {
-            task_problem(task, "Topic " SLICE_FMT " was deleted meanwhile.", SLICE_ARG(name));
-            return -1;
+    if (facts != nullptr) {
+        FOR_EACH (p, t->pairs, t->count) {
+            struct slice name = p->ours->name;
+            p->theirs = facts_find(facts, name);
+            p->ours = image_find_topic_by_id(task->img, p->ours->id);
+            if (p->ours == nullptr || p->theirs == nullptr) {
+                task_problem(task, "Topic " SLICE_FMT " was deleted meanwhile.", SLICE_ARG(name));
+                return -1;
+            }
+            p->state = pair_state(pair_side_of(p->ours), side_of(p->theirs));
+            p->step = pair_step(p->state, t->turn->reverses, t->answer != nullptr);
+            CHECK(pair_step_is_safe(p->step, pair_side_of(p->ours), side_of(p->theirs)));
+            FOR_EACH (it, p->theirs->partitions, p->theirs->partitions_count)
+                endless +=
+                    p->theirs->state == MIRROR_PROMOTED && it->own_epoch > 0 && it->end_offset < 0;
         }
-        p->state = pair_state(pair_side_of(p->ours), side_of(p->theirs));
-        p->step = pair_step(p->state, t->turn->reverses, t->answer != nullptr);
-        CHECK(pair_step_is_safe(p->step, pair_side_of(p->ours), side_of(p->theirs)));
-        FOR_EACH (it, p->theirs->partitions, p->theirs->partitions_count)
-            endless +=
-                p->theirs->state == MIRROR_PROMOTED && it->own_epoch > 0 && it->end_offset < 0;
     }
     return facts != nullptr ? endless : -1;
 }
@@ -152,10 +154,12 @@ static enum pair_step look(struct turning *t)
         task_problem(t->task,
                      "The other cluster has %d promoted partitions without a working leader.",
                      endless);
-    FOR_EACH (p, t->pairs, endless == 0 ? t->count : 0) {
-        step = MIN(step, p->step);
-        if (p->step == STEP_REFUSE)
-            refuse(t->task, p);
+    if (endless == 0) {
+        FOR_EACH (p, t->pairs, t->count) {
+            step = MIN(step, p->step);
+            if (p->step == STEP_REFUSE)
+                refuse(t->task, p);
+        }
     }
     return endless == 0 ? step : STEP_REFUSE;
 }
@@ -209,7 +213,9 @@ static bool pairs_find(struct turning *t, struct slice *mirror)
 /* A reversal compares both sites before it seals. The newest topics are copied meanwhile. */
 static bool pairs_compare(struct turning *t, struct slice *mirror)
 {
-    FOR_EACH (p, t->pairs, t->turn->reverses ? t->count : 0)
+    if (!t->turn->reverses)
+        return true;
+    FOR_EACH (p, t->pairs, t->count)
         if (p->state == PAIR_ACTIVE)
             return differences_ask_source(t->task, *mirror, t->turn->accepted) &&
                    pairs_find(t, mirror);
@@ -479,8 +485,10 @@ static bool ask(struct turning *t)
 static bool unseal(struct turning *t)
 {
     struct slice reason = t->answer->error_message;
-    FOR_EACH (p, t->pairs, t->answer->error_code == ERR_NONE ? t->count : 0)
-        reason = p->step == STEP_UNSEAL ? p->theirs->reason : reason;
+    if (t->answer->error_code == ERR_NONE) {
+        FOR_EACH (p, t->pairs, t->count)
+            reason = p->step == STEP_UNSEAL ? p->theirs->reason : reason;
+    }
     return change(t, STEP_UNSEAL,
                   (struct change_mirrored){.from = MIRROR_BIT(MIRROR_SEALED),
                                            .state = MIRROR_PROMOTED}) &&

@@ -72,11 +72,14 @@ static void kept_read(struct mirror_task *task, const struct image_topic **topic
     task_ask_peers(task, API_LIST_OFFSETS, asked, asked_count);
     FOR_EACH (q, asked, asked_count) {
         const struct list_offsets_response *out = q->out;
-        FOR_EACH (t, out != nullptr ? out->topics : nullptr,
-                  out != nullptr ? out->topics_count : 0) {
+        if (out == nullptr)
+            continue;
+        FOR_EACH (t, out->topics, out->topics_count) {
             int64_t *offsets = map_find(kept, t->name);
             const struct image_topic *topic = image_find_topic(task->img, t->name);
-            FOR_EACH (p, t->partitions, offsets != nullptr ? t->partitions_count : 0)
+            if (offsets == nullptr)
+                continue;
+            FOR_EACH (p, t->partitions, t->partitions_count)
                 if (p->error_code == ERR_NONE && image_find_partition(topic, p->partition_index))
                     offsets[p->partition_index] = p->offset >= 0 ? p->offset : INT64_MAX;
         }

@@ -13,7 +13,9 @@ static bool is_over(struct slice state)
 static bool leaves_alone(struct mirror_task *task,
                          const struct describe_transactions_transaction_state *t, int64_t attempt)
 {
-    FOR_EACH (it, t->topics, is_over(t->transaction_state) ? 0 : t->topics_count) {
+    if (is_over(t->transaction_state))
+        return true;
+    FOR_EACH (it, t->topics, t->topics_count) {
         const struct image_topic *topic = image_find_topic(task->img, it->topic);
         if (topic_mirror_state(topic) == MIRROR_CLOSING && topic->mirror->attempt == attempt)
             return task_problem(

@@ -136,9 +136,11 @@ static void told(void *arg, const struct source_answer *a)
         if (t != nullptr && t->runs)
             topic_told(t, &r->topics[i]);
     }
-    FOR_EACH (l, m->sessions.items, r != nullptr ? m->sessions.count : 0) {
-        (*l)->unsure = false;
-        session_wake(*l);
+    if (r != nullptr) {
+        FOR_EACH (l, m->sessions.items, m->sessions.count) {
+            (*l)->unsure = false;
+            session_wake(*l);
+        }
     }
     bool again = m->asks_again || r == nullptr || lacks_leader(m);
     m->asking = m->asks_again = false;
@@ -213,7 +215,9 @@ static void starts_told(void *arg, const struct source_answer *a)
     }
     for (int32_t i = 0; r != nullptr && i < r->topics_count; i++) {
         const struct copied_topic *t = map_find(&m->topics_by_name, r->topics[i].name);
-        FOR_EACH (p, r->topics[i].partitions, t != nullptr ? r->topics[i].partitions_count : 0) {
+        if (t == nullptr)
+            continue;
+        FOR_EACH (p, r->topics[i].partitions, r->topics[i].partitions_count) {
             struct fetcher_key key = {t->id, p->partition_index, 0};
             struct copy *c = map_remove(&asked, MAP_KEY(key));
             if (c != nullptr && p->error_code == ERR_NONE)

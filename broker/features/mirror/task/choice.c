@@ -47,11 +47,13 @@ bool claims_have(struct claims *c, const struct image *img, struct slice name)
 {
     int count;
     const struct image_resource *all = image_mirrors(img, &count);
-    FOR_EACH (m, all, c->is_read ? 0 : count) {
-        if (mirror_is_over(img, m->name))
-            continue;
-        struct claim claim = {m, pattern_of(m, MIRROR_TOPICS), pattern_of(m, MIRROR_EXCEPT)};
-        vec_push(&c->mirrors, claim);
+    if (!c->is_read) {
+        FOR_EACH (m, all, count) {
+            if (mirror_is_over(img, m->name))
+                continue;
+            struct claim claim = {m, pattern_of(m, MIRROR_TOPICS), pattern_of(m, MIRROR_EXCEPT)};
+            vec_push(&c->mirrors, claim);
+        }
     }
     c->is_read = true;
     FOR_EACH (it, c->mirrors.items, c->mirrors.count)

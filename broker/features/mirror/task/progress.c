@@ -69,7 +69,9 @@ static const struct list_offsets_request *question_make(struct mirror_task *task
                                         .topics = list_offsets_topic_array(&task->arena, count)};
     FOR_EACH (ends, all, count) {
         struct list_offsets_topic topic = {0};
-        FOR_EACH (p, ends->topic != nullptr ? ends->topic->partitions : nullptr, ends->count) {
+        if (ends->count == 0)
+            continue;
+        FOR_EACH (p, ends->topic->partitions, ends->count) {
             if (p->leader_id != broker)
                 continue;
             if (topic.partitions == nullptr)
@@ -88,7 +90,9 @@ static void ends_take(const struct map *by_name, const struct list_offsets_respo
 {
     FOR_EACH (topic, out->topics, out->topics_count) {
         struct source_ends *ends = map_find(by_name, topic->name);
-        FOR_EACH (p, topic->partitions, ends != nullptr ? topic->partitions_count : 0)
+        if (ends == nullptr)
+            continue;
+        FOR_EACH (p, topic->partitions, topic->partitions_count)
             if (p->error_code == ERR_NONE && p->partition_index >= 0 &&
                 p->partition_index < ends->count)
                 ends->offsets[p->partition_index] = MAX(p->offset, -1);

@@ -60,7 +60,9 @@ bool requests_check(struct mirror_task *task, const struct metadata_response *m)
         const struct api_versions_response *served =
             task_try(task, broker->node_id, API_API_VERSIONS, &(struct api_versions_request){0},
                      "the requests that a broker serves");
-        FOR_EACH (need, NEEDS, served != nullptr ? ARRAY_COUNT(NEEDS) : 0)
+        if (served == nullptr)
+            continue;
+        FOR_EACH (need, NEEDS, ARRAY_COUNT(NEEDS))
             all = need_check(task, served, need) && all;
     }
     return all;
