@@ -29,6 +29,12 @@ if(WERROR)
 endif()
 if(CMAKE_C_COMPILER_ID MATCHES Clang)
   add_compile_options(-Wthread-safety)
+  add_compile_options(-fexperimental-late-parse-attributes) # counted_by names a later member
+endif()
+# An index beyond an array or a slice stops the process, also in the released build.
+add_compile_options($<IF:$<C_COMPILER_ID:GNU>,-fsanitize=bounds,-fsanitize=array-bounds>)
+if(NOT UBSAN)
+  add_compile_options(-fsanitize-trap=bounds)
 endif()
 
 foreach(sanitizer ASAN:address UBSAN:undefined TSAN:thread)

@@ -9,7 +9,7 @@
 #include <string.h>
 
 struct slice {
-    const uint8_t *data;
+    const uint8_t *data __attribute__((counted_by(size))); /* data[size] stops the process */
     size_t size;
 };
 
