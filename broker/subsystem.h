@@ -6,6 +6,7 @@
 #include "broker/self.h"
 #include "coord/metadata/command.h"
 #include "coord/quorum/quorum.h"
+#include "proto/reason.h"
 #include "replication/replicas/replicas.h"
 
 struct events_rows;
@@ -111,7 +112,6 @@ struct subsystems {
         struct {
 #define SUBSYSTEM(name, hooks, type, ...) type *name;
 #include "broker/subsystems.def"
-#include "proto/reason.h"
 #undef SUBSYSTEM
         };
         void *states[SUBSYSTEMS_COUNT];
