@@ -31,6 +31,7 @@
 #include "broker/observe/metrics/telemetry.h"
 #include "broker/service.h"
 #include "broker/web_port.h"
+#include "coord/image/level.h"
 #include "proto/base/budget.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
@@ -221,7 +222,9 @@ static struct image *image_known(struct node *n)
     struct image *img = wiring_image(n->wiring);
     if (img == nullptr)
         img = quorum_image(n->quorum);
-    if (img == nullptr || !n->config.is_broker || wiring_is_complete(n->wiring, img))
+    if (img == nullptr)
+        return nullptr;
+    if (n->config.is_broker ? wiring_is_complete(n->wiring, img) : !level_is_below_floor(img))
         return img;
     image_unref(img);
     return nullptr;

@@ -619,6 +619,10 @@ const struct cli_command COMMAND_TABLE[] = {
      run_cluster_drain, CONNECTED},
     {"cluster", "drain", "FILE.properties BROKER", 2, 2, DRAIN,
      "On any node: empties a broker, and unregisters it.", run_on_node, ON_NODE},
+    {"cluster", "unregister", "FILE.properties BROKER", 2, 2, JSON,
+     "On any node: forgets a broker that holds up an upgrade.\n"
+     "Nothing is moved. The broker may start again later.",
+     run_on_node, ON_NODE},
     {"cluster", "voters", "COUNT", 1, 1, nullptr,
      "Sets how many nodes vote in the quorum: 1, 3 or 5.", run_cluster_voters, CONNECTED},
     {"cluster", "voters", "FILE.properties COUNT", 2, 2, JSON,

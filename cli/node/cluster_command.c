@@ -80,6 +80,24 @@ static int on_drain(struct operating *o, const struct args *a)
     return operate_drain(o, a->words.items[1], arg(a, "cancel") != nullptr);
 }
 
+/* It must work while the node accepts no clients. */
+static int on_unregister(struct operating *o, const struct args *a)
+{
+    struct unregister_broker_request in;
+    struct unregister_broker_response out;
+    o->connect = status_connect;
+    int status = word_number(a->words.items[1], INT32_MAX - 1, "broker id", &in.broker_id);
+    if (status == STATUS_DONE)
+        status = operate_ask(o, API_UNREGISTER_BROKER, &in, &out);
+    if (status != STATUS_DONE)
+        return status;
+    if (out.error_code != ERR_NONE)
+        return say_refused(out.error_code, out.error_message, "cannot unregister broker %d",
+                           in.broker_id);
+    operate_tell(o->cluster, true, "broker %d is unregistered\n", in.broker_id);
+    return STATUS_DONE;
+}
+
 static int on_voters(struct operating *o, const struct args *a)
 {
     return operate_voters(o, a->words.items[1]);
@@ -153,10 +171,15 @@ int run_on_node(struct cluster *c, const struct args *a)
     static const struct {
         const char *verb;
         int (*run)(struct operating *o, const struct args *a); /* returns 0 for success */
-    } VERBS[] = {{"status", on_status},     {"restart-check", on_restart_check},
-                 {"drain", on_drain},       {"voters", on_voters},
-                 {"user", on_user},         {"sql", on_sql},
-                 {"snapshot", on_snapshot}, {"restore", on_restore}};
+    } VERBS[] = {{"status", on_status},
+                 {"restart-check", on_restart_check},
+                 {"drain", on_drain},
+                 {"voters", on_voters},
+                 {"user", on_user},
+                 {"sql", on_sql},
+                 {"snapshot", on_snapshot},
+                 {"restore", on_restore},
+                 {"unregister", on_unregister}};
     struct config config;
     struct operating o = {.cluster = c, .connect = node_connect, .arg = &config};
     size_t at = 0;

@@ -443,7 +443,8 @@ void controller_hello(struct controller *c, const struct image *img, int64_t now
     bool first = !connected(s);
     hello_of_registered(img, b, s, hello, now_ms, answer, fx);
     answer->common_index = common_index(c, img);
-    answer->advice = demotions_hear(&c->demotions, img, b, &hello->health, now_ms);
+    if (!level_is_below_floor(img))
+        answer->advice = demotions_hear(&c->demotions, img, b, &hello->health, now_ms);
     answer->fenced |= answer->advice.stale;
     if (first) /* fences may have waited for a living broker */
         (void)fence_dead(c, img, now_ms, fx);
@@ -795,6 +796,10 @@ void controller_tick(struct controller *c, const struct image *img, int64_t now_
         struct session *s = session_get(c, img, (*b)->node_id, now_ms);
         if (!(*b)->fenced || (*b)->starting)
             probe(s, now_ms, fx);
+    }
+    if (level_is_below_floor(img)) {
+        (void)fence_dead(c, img, now_ms, fx);
+        return;
     }
     if (demotions_tick(&c->demotions, img, now_ms, fx))
         c->rebalance_ms = MIN(c->rebalance_ms, now_ms + REJOIN_MS);

@@ -4,6 +4,7 @@
 #include "coord/controller/balance.h"
 #include "coord/image/image_internal.h"
 #include "coord/image/image_resources.h"
+#include "coord/image/level.h"
 #include "coord/image/offline.h"
 #include "coord/metadata/voters.h"
 
@@ -149,8 +150,13 @@ bool report_write(const struct image *img, const struct verdict *verdict,
     struct report r = {.img = img, .verdict = verdict, .out = out};
     if (!verdict_is_current(verdict))
         buffer_printf(out, "problem   %s\n          %s.\n", verdict->text, verdict->advice);
+    if (level_is_below_floor(img)) {
+        buffer_printf(out, "problem   ");
+        level_floor_explain(img, out);
+        buffer_printf(out, "\n");
+    }
     buffer_printf(out, "cluster   " SLICE_FMT "\n", SLICE_ARG(img->cluster_id));
-    bool well = report_quorum(&r, members, members_count);
+    bool well = report_quorum(&r, members, members_count) && !level_is_below_floor(img);
     FOR_EACH (b, img->brokers, img->brokers_count)
         well = well && !(*b)->fenced;
     report_brokers(&r);

@@ -19,6 +19,7 @@
 #define ON_RESTORE(sql)                                                      sql ";"
 #define FROM_STORE(sql)
 static const char TAKE_OVER[] = "BEGIN;"
+#include "coord/image/level.h"
 #include "coord/image/tables.def"
     ;
 
@@ -74,6 +75,8 @@ void database_take_over(struct database *s, int32_t node_id, bool own_log)
                   RESOURCE_TIER, SLICE_ARG(TIER_RESOURCE));
     schema_ids_skip(&sql);
     producer_ids_skip(&sql);
+    /* A broker that is gone must not keep the cluster below the floor. */
+    buffer_printf(&sql, "UPDATE brokers SET level=max(level, %d);", LEVEL_FLOOR);
     if (!own_log)
         retention_begin_anew(&sql);
     if (own_log)

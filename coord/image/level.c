@@ -23,6 +23,29 @@ int level_of(const struct image *img)
         image_resource_config(img, RESOURCE_FEATURE, FEATURES_RESOURCE, SLICE(LEVEL_FEATURE)));
 }
 
+bool level_is_below_floor(const struct image *img)
+{
+    return !slice_is_null(img->cluster_id) && level_of(img) < LEVEL_FLOOR;
+}
+
+void level_floor_explain(const struct image *img, struct buffer *out)
+{
+    int older = 0;
+    buffer_printf(out, "The metadata has level %d, and this version serves from level %d on. ",
+                  level_of(img), LEVEL_FLOOR);
+    FOR_EACH (b, img->brokers, img->brokers_count)
+        if ((*b)->level < LEVEL_FLOOR)
+            buffer_printf(out, "%s%d", older++ == 0 ? "An older version last ran on broker " : ", ",
+                          (*b)->node_id);
+    buffer_printf(out,
+                  "%sThis upgrade cannot go node by node: stop all nodes, install this version on "
+                  "each, and start them. Until then you can go back to the old version.",
+                  older > 0 ? ". " : "");
+    if (older > 0)
+        buffer_printf(out,
+                      " If a broker is gone for good: millrace cluster unregister FILE BROKER");
+}
+
 enum error_code level_check_change(const struct image *img, struct slice wanted,
                                    struct reason *reason)
 {

@@ -33,10 +33,12 @@
 #pragma once
 
 #include "coord/image/image.h"
+#include "proto/base/buffer.h"
 #include "proto/base/check.h"
 #include "proto/reason.h"
 
 constexpr int LEVEL_FIRST = 1; /* of clusters and brokers that do not name a level */
+constexpr int LEVEL_FLOOR = 6; /* that of the previous release; a node serves from here on */
 constexpr int LEVEL_NOW = 7;   /* the highest level that this software knows */
 #define LEVEL_FEATURE "millrace.version"
 
@@ -206,6 +208,11 @@ constexpr int LEVEL_DERIVED_MINIMUM = 7;
 constexpr int LEVEL_RETENTION_FROM = 7;
 
 int level_of(const struct image *img);
+
+/* True for a cluster that this software must raise before it serves. */
+bool level_is_below_floor(const struct image *img);
+/* Appends what such a cluster waits for, and what the operator can do. */
+void level_floor_explain(const struct image *img, struct buffer *out);
 
 /* Checks whether the cluster may change to this level (a number as text; null means LEVEL_FIRST).
  * ERR_INVALID_UPDATE_VERSION with a sentence in reason. */

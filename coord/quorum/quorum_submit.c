@@ -239,7 +239,7 @@ static bool own_send(struct quorum *q, struct own_batch *own, uint32_t ahead)
 bool submit_overlaps(const struct quorum *q)
 {
     struct image *img = metadata_image(q->metadata);
-    bool overlaps = level_of(img) >= LEVEL_BATCHES_OVERLAP;
+    bool overlaps = img->cluster_id.size > 0 && !level_is_below_floor(img);
     image_unref(img);
     return overlaps;
 }
@@ -301,15 +301,38 @@ void quorum_forwarded(struct quorum *q, int64_t sequence, enum error_code err, i
 
 /* --- Arrival and timeouts --- */
 
+/* Below the floor, a node changes only what leads there: brokers, and settings such as the level.
+ * Its other commands may have fields that older nodes refuse. */
+static bool leads_to_floor(struct slice command)
+{
+    switch (command.data[0]) {
+    case COMMAND_REGISTER_BROKER:
+    case COMMAND_FENCE_BROKER:
+    case COMMAND_FENCE_BROKERS:
+    case COMMAND_UNFENCE_BROKER:
+    case COMMAND_SHUTDOWN_BROKER:
+    case COMMAND_UNREGISTER_BROKER:
+    case COMMAND_ALTER_RESOURCE:
+        return true;
+    default:
+        return false;
+    }
+}
+
+static bool level_allows(const struct image *img, struct slice command)
+{
+    if (img == nullptr)
+        return command_level(command) <= LEVEL_FIRST;
+    return command_level(command) <= level_of(img) &&
+           (!level_is_below_floor(img) || leads_to_floor(command));
+}
+
 /* Refuses a command that other nodes may not know yet. */
 static bool refused_for_level(struct quorum *q, struct submission *s)
 {
-    int level = command_level(buffer_slice(&s->command));
-    if (level == LEVEL_FIRST)
-        return false;
     struct image *img = q->metadata != nullptr ? metadata_image(q->metadata) : nullptr;
     bool known = img != nullptr && img->cluster_id.size > 0;
-    bool allowed = known && level <= level_of(img);
+    bool allowed = level_allows(img, buffer_slice(&s->command));
     image_unref(img);
     if (allowed)
         return false;

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "broker/core/cluster/wiring.h"
+#include "coord/image/level.h"
 #include "proto/messages.h"
 
 constexpr int WAIT_MS_MAX = 2000; /* the limit for a broker that hangs and is not fenced yet */
@@ -57,8 +58,9 @@ void barrier_wait(const struct barrier *b, struct net_thread *thread, void (*don
         w->open++;
         peers_ask(b->peers, thread, img, &question);
     }
-    /* A broker that was unregistered applies no further image. */
-    bool applies = img != nullptr && image_find_broker(img, b->node_id) != nullptr;
+    /* A broker that was unregistered applies no image, and none does below the floor. */
+    bool applies = img != nullptr && image_find_broker(img, b->node_id) != nullptr &&
+                   !level_is_below_floor(img);
     image_unref(img);
     wiring_await(b->wiring, applies ? in.index : -1, applied_here, w);
 }

@@ -9,6 +9,7 @@
 
 #include "broker/core/cluster/controller_search.h"
 #include "broker/core/cluster/drained_id.h"
+#include "broker/core/cluster/floor.h"
 #include "broker/core/cluster/health_reports.h"
 #include "broker/core/cluster/read_lease.h"
 #include "broker/core/cluster/trouble_reports.h"
@@ -44,6 +45,7 @@ struct link {
     struct health_reports *health;
     struct read_lease *reads;
     struct controller_search *search;
+    struct floor floor;
     bool hello_out;
     bool hello_again;
     struct deadline hello_sent;
@@ -271,6 +273,7 @@ static void hello(struct link *l)
     if (l->stopped)
         return;
     trouble_reports_review(l->parts.self, l->parts.config, l->parts.quorum);
+    floor_turn(&l->floor, &l->parts);
     if (l->parts.listeners_count == 0) {
         voter_hello(l);
         return;

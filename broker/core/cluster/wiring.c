@@ -422,7 +422,8 @@ static void logs_sort_out(struct wiring *w, const struct image *img)
 bool wiring_is_complete(const struct wiring *w, const struct image *img)
 {
     const struct image_broker *self = image_find_broker(img, w->parts.self->id);
-    return self != nullptr && uuid_equal(self->incarnation, w->parts.self->incarnation);
+    return self != nullptr && uuid_equal(self->incarnation, w->parts.self->incarnation) &&
+           !level_is_below_floor(img);
 }
 
 /* --- Requests that wait for a role --- */

@@ -1,19 +1,14 @@
 /* UpdateFeatures (KIP-584, 778): either all updates are made, or none. */
 #include <stdio.h>
 
-#include "broker/core/cluster/peers.h"
+#include "broker/core/cluster/level_survey.h"
 #include "broker/core/config/features.h"
 #include "broker/core/requests/request.h"
 #include "broker/core/requests/submissions.h"
 #include "broker/node.h"
-#include "coord/controller/report.h"
 #include "coord/image/image_resources.h"
 #include "coord/image/level.h"
 #include "coord/metadata/command.h"
-#include "proto/client/versions.h"
-
-constexpr int ANSWER_MS = 3000;
-constexpr int VERSION_WITH_FEATURES = 3; /* of ApiVersions */
 
 enum upgrade_type { UPGRADE = 1, SAFE_DOWNGRADE = 2, UNSAFE_DOWNGRADE = 3 };
 
@@ -117,58 +112,24 @@ static void conclude(struct request *req, enum error_code err, const char *reaso
     finish(req);
 }
 
-/* --- Nodes that only vote --- */
-
-/* A node exits at a level that it does not know. The metadata has the levels of brokers only. */
-struct survey {
-    struct request *req;
-    int level;
-    struct quorum_status status;
-    int silent;           /* voters */
-    struct reason reason; /* "": the level may be raised */
-};
-
-static void controller_answered(void *arg, int32_t node_id, int err, const void *response)
-{
-    struct survey *s = arg;
-    int known = err == 0 ? versions_level(response) : 0;
-    if (known > 0 && known < s->level && node_only_votes(s->req->image, node_id))
-        reason_set(&s->reason,
-                   "Node %d knows the levels only up to %d. Install the new version there, and "
-                   "restart it.",
-                   node_id, known);
-    else if (known == 0 && quorum_status_votes(&s->status, node_id) &&
-             2 * ++s->silent >= s->status.voters_count)
-        reason_set(&s->reason, "Too few voters have told their version. Node %d does not answer.",
-                   node_id);
-}
-
-static void all_answered(void *arg)
+static void controllers_answered(void *arg)
 {
     thread_assert(&NET);
-    const struct survey *s = arg;
-    if (request_unhold(s->req))
-        conclude(s->req, s->reason.text[0] != '\0' ? ERR_INVALID_UPDATE_VERSION : ERR_NONE,
-                 s->reason.text);
+    struct request *req = arg;
+    const struct level_survey *s = req->state;
+    const char *reason = s->reason.text;
+    if (request_unhold(req))
+        conclude(req, reason[0] != '\0' ? ERR_INVALID_UPDATE_VERSION : ERR_NONE, reason);
 }
 
 static void controllers_ask(struct request *req, int level) ON(NET)
 {
     struct node *n = req->node;
-    struct quorum_member *members = arena_need(&req->arena, sizeof(*members) * QUORUM_MEMBERS_MAX);
-    int count = quorum_members(n->quorum, members, QUORUM_MEMBERS_MAX);
-    struct survey *s = arena_need(&req->arena, sizeof(*s));
-    *s = (struct survey){.req = req, .level = level};
-    quorum_status(n->quorum, &s->status);
-    struct api_versions_request in;
-    api_versions_request_init(&in);
-    in.client_software_name = SLICE("millrace");
-    in.client_software_version = SLICE("upgrade");
+    struct level_survey *s = req->state = arena_need(&req->arena, sizeof(*s));
+    *s = (struct level_survey){
+        .level = level, .img = req->image, .done = controllers_answered, .arg = req};
     request_hold(req);
-    peers_ask_controllers(n->peers, req->thread, req->image, members, count,
-                          &(struct peers_question){API_API_VERSIONS, VERSION_WITH_FEATURES, &in,
-                                                   ANSWER_MS, n->self.id, controller_answered,
-                                                   all_answered, s});
+    level_survey_begin(s, n->quorum, n->peers, req->thread, n->self.id);
 }
 
 HANDLER(update_features)
