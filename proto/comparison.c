@@ -31,9 +31,9 @@ void comparison_deinit(struct comparison *c)
 const char *verdict_name(enum comparison_verdict v)
 {
     static const char *const NAMES[] = {
-        [VERDICT_EQUAL] = "equal", [VERDICT_DIFFERS] = "differs", [VERDICT_DAMAGED] = "damaged",
-        [VERDICT_DOWN] = "down",   [VERDICT_TOO_OLD] = "too_old", [VERDICT_BEHIND] = "behind",
-        [VERDICT_BUSY] = "busy",   [VERDICT_OFFLINE] = "offline", [VERDICT_REFUSED] = "refused"};
+        [VERDICT_EQUAL] = "equal",     [VERDICT_DIFFERS] = "differs", [VERDICT_DAMAGED] = "damaged",
+        [VERDICT_DOWN] = "down",       [VERDICT_BEHIND] = "behind",   [VERDICT_BUSY] = "busy",
+        [VERDICT_OFFLINE] = "offline", [VERDICT_REFUSED] = "refused"};
     return NAMES[v];
 }
 

@@ -24,9 +24,6 @@
 #include "proto/errors.h"
 #include "proto/messages.h"
 
-constexpr int COMPARISON_LEVEL =
-    4; /* brokers answer ChecksumReplica if they know this metadata level */
-
 enum comparison_step {
     COMPARISON_SURVEY, /* with `newest`, it also pauses compaction and reserves memory */
     COMPARISON_SUM,
@@ -39,7 +36,6 @@ enum comparison_verdict {
     VERDICT_DAMAGED,
     /* It could not be compared: */
     VERDICT_DOWN,
-    VERDICT_TOO_OLD,
     VERDICT_BEHIND,
     VERDICT_OFFLINE,
     VERDICT_BUSY,

@@ -13,7 +13,6 @@
 
 #define CLIENT_ID "millrace-console"
 constexpr int LINES_IDLE_MAX = 16;
-constexpr int LEVEL_PROXY = 3;    /* older brokers would close the connection, and log a warning */
 constexpr int ANSWER_COPIES = 2;  /* that a call holds of an answer at one time */
 constexpr int MUTE_MS_MAX = 2000; /* a longer wait for a quota is refused, except in a stream */
 
@@ -220,8 +219,6 @@ static void flight_start(struct call *c, const struct api_info *api, const struc
         proxy_start(c->parts->server, &f->in, land, f);
     else if (f->broker == nullptr || f->broker->fenced)
         land(f, &(struct proxy_response){.error_code = ERR_BROKER_NOT_AVAILABLE});
-    else if (f->broker->level < LEVEL_PROXY)
-        land(f, &(struct proxy_response){.error_code = ERR_UNSUPPORTED_VERSION});
     else
         net_call(c->parts->thread, remote_send, f);
 }

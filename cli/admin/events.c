@@ -14,12 +14,7 @@ constexpr int ANSWER_MS = 10000;
 
 int events_require(const struct cluster *c)
 {
-    if (channel_version(c->first, API_LIST_EVENTS, 0) == 0)
-        return STATUS_DONE;
-    return say(STATUS_REFUSED,
-               "the broker at %s:%d records no events: it is not Millrace, or an older version. "
-               "millrace doctor works with every cluster",
-               c->first->host, c->first->port);
+    return cluster_needs_millrace(c, "millrace doctor works with every cluster");
 }
 
 void events_print(const char *indent, const struct events_row *row)

@@ -182,20 +182,6 @@ int operate_voters(struct operating *o, const char *count)
 
 /* --- the forms with -b --- */
 
-int operate_needs_level(const struct cluster *c, int level, const char *command)
-{
-    int known = channel_level(c->first);
-    if (known >= level)
-        return STATUS_DONE;
-    if (known == 0)
-        return say(STATUS_REFUSED, "cluster %s needs Millrace. The broker at %s:%d is not Millrace",
-                   command, c->first->host, c->first->port);
-    return say(STATUS_REFUSED,
-               "the broker at %s:%d is an older Millrace, which does not serve this to clients. "
-               "Upgrade it, or run this on a node: millrace cluster %s FILE.properties ...",
-               c->first->host, c->first->port, command);
-}
-
 static int connect_again(struct operating *o)
 {
     struct metadata_response m;
@@ -204,16 +190,17 @@ static int connect_again(struct operating *o)
     return STATUS_DONE;
 }
 
-static int begin(struct operating *o, struct cluster *c, int level, const struct args *a)
+static int begin(struct operating *o, struct cluster *c)
 {
     *o = (struct operating){.cluster = c, .connect = connect_again};
-    return operate_needs_level(c, level, a->command->verb);
+    return cluster_needs_millrace(c, "");
 }
 
 int run_cluster_report(struct cluster *c, const struct args *a)
 {
     struct operating o;
-    int status = begin(&o, c, OPERATE_LEVEL, a);
+    (void)a;
+    int status = begin(&o, c);
     return status == STATUS_DONE ? operate_status(&o) : status;
 }
 
@@ -224,7 +211,7 @@ int run_cluster_restart_check(struct cluster *c, const struct args *a)
     int32_t node_id;
     int status = word_number(a->words.items[0], INT32_MAX - 1, "node id", &node_id);
     if (status == STATUS_DONE)
-        status = begin(&o, c, OPERATE_LEVEL, a);
+        status = begin(&o, c);
     if (status == STATUS_DONE) /* this tells the other brokers, in case the first one stops */
         status = cluster_metadata(c, nullptr, 0, &m);
     return status == STATUS_DONE ? operate_restart_check(&o, node_id, arg(a, "wait") != nullptr)
@@ -234,7 +221,7 @@ int run_cluster_restart_check(struct cluster *c, const struct args *a)
 int run_cluster_drain(struct cluster *c, const struct args *a)
 {
     struct operating o;
-    int status = begin(&o, c, OPERATE_LEVEL, a);
+    int status = begin(&o, c);
     return status == STATUS_DONE ? operate_drain(&o, a->words.items[0], arg(a, "cancel") != nullptr)
                                  : status;
 }
@@ -242,6 +229,6 @@ int run_cluster_drain(struct cluster *c, const struct args *a)
 int run_cluster_voters(struct cluster *c, const struct args *a)
 {
     struct operating o;
-    int status = begin(&o, c, 1, a);
+    int status = begin(&o, c);
     return status == STATUS_DONE ? operate_voters(&o, a->words.items[0]) : status;
 }

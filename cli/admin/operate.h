@@ -25,11 +25,3 @@ int operate_restart_check(struct operating *o, int32_t node_id, bool waits);
 /* If this process ends early, the controller continues. A second call shows the progress again. */
 int operate_drain(struct operating *o, const char *broker, bool cancel);
 int operate_voters(struct operating *o, const char *count);
-/* Runs a SELECT on the metadata. *result is JSON with "columns", "rows" and "cut". */
-[[nodiscard]] int operate_query(struct cluster *c, const char *command, const char *query,
-                                struct slice *result);
-
-/* Says so, and fails, unless the connected broker is a Millrace that knows `level`. */
-[[nodiscard]] int operate_needs_level(const struct cluster *c, int level, const char *command);
-/* From this level on, a broker serves these commands to clients. */
-constexpr int OPERATE_LEVEL = 4;

@@ -12,11 +12,8 @@
 static int queues_read(struct cluster *c, struct slice name, struct describe_queues_response *out)
 {
     struct describe_queues_request in = {.group = name};
-    if (channel_version(c->first, API_DESCRIBE_QUEUES, 0) < 0)
-        return say(STATUS_REFUSED,
-                   "the broker at %s:%d is not Millrace, or an older version. For Apache Kafka, "
-                   "use kafka-share-groups",
-                   c->first->host, c->first->port);
+    if (cluster_needs_millrace(c, "For Apache Kafka, use kafka-share-groups") != STATUS_DONE)
+        return STATUS_REFUSED;
     int status = cluster_ask(c, nullptr, API_DESCRIBE_QUEUES, 0, &in, out);
     if (status != STATUS_DONE)
         return status;

@@ -267,7 +267,7 @@ static int turn_take(struct redrive *r)
     int status = turn_ask(r, false, &out);
     if (status != STATUS_DONE)
         return status;
-    int16_t err = redrive_turn_error(&out);
+    int16_t err = out.error_code;
     if (err != ERR_NONE)
         return say_refused(err, redrive_error_text(err), "group " SLICE_FMT, SLICE_ARG(r->group));
     if (out.had_turn || r->committed == nullptr)

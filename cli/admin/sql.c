@@ -56,12 +56,13 @@ static int result_print(struct cluster *c, struct slice text)
     return STATUS_DONE;
 }
 
-int operate_query(struct cluster *c, const char *command, const char *query, struct slice *result)
+/* *result is JSON with "columns", "rows" and "cut". */
+static int query_ask(struct cluster *c, const char *query, struct slice *result)
 {
     struct query_metadata_request in = {.query = slice_from_text(query)};
     struct query_metadata_response out;
     struct operating o = {.cluster = c};
-    int status = operate_needs_level(c, OPERATE_LEVEL, command);
+    int status = cluster_needs_millrace(c, "");
     if (status == STATUS_DONE && in.query.size > INT16_MAX)
         status = say(STATUS_USAGE, "a query can have at most %d bytes", INT16_MAX);
     if (status == STATUS_DONE)
@@ -77,6 +78,6 @@ int operate_query(struct cluster *c, const char *command, const char *query, str
 int run_cluster_sql(struct cluster *c, const struct args *a)
 {
     struct slice result = SLICE_NULL;
-    int status = operate_query(c, "sql", a->words.items[0], &result);
+    int status = query_ask(c, a->words.items[0], &result);
     return status == STATUS_DONE ? result_print(c, result) : status;
 }

@@ -1,44 +1,14 @@
 /* millrace tier status: what the metadata says about the store, and whether it works. */
-#include "cli/admin/operate.h"
 #include "cli/commands.h"
 #include "cli/output/table.h"
 #include "proto/base/clock.h"
 #include "proto/base/json.h"
-
-/* Older brokers give the rows only by SQL, which needs ALTER. The cluster's settings for the store
- * have the kind 103. */
-#define SETTING(name) "(SELECT value FROM resource_configs WHERE kind=103 AND name='" name "')"
-
-static const char STORE[] = "SELECT " SETTING("stores") " IS NOT NULL, " SETTING(
-    "read.only") " IS NOT NULL,"
-                 " coalesce(" SETTING("restore.point.ms") "+0, 0)";
-static const char TOPICS[] =
-    "SELECT t.name, count(*), coalesce(sum(objects), 0), coalesce(sum(bytes), 0),"
-    " coalesce(sum(end_offset-start_offset), 0)"
-    " FROM topics t JOIN partitions USING(topic_id)"
-    " LEFT JOIN tiers USING(topic_id, partition)"
-    " WHERE (objects>0 OR topic_id IN (SELECT topic_id FROM configs"
-    " WHERE name='remote.storage.enable' AND lower(trim(value))='true')) AND t.name>'" SLICE_FMT
-    "' GROUP BY t.name ORDER BY t.name LIMIT 500";
 
 struct report {
     struct cluster *c;
     struct table table;
     struct buffer json;
 };
-
-/* *first is NULL without rows. */
-static int query(struct cluster *c, const char *sql, const struct json **first)
-{
-    struct slice text = SLICE_NULL;
-    int status = operate_query(c, "sql", sql, &text);
-    const struct json *result = status == STATUS_DONE ? json_read(&c->arena, text) : nullptr;
-    const struct json *rows = result != nullptr ? json_get(result, "rows") : nullptr;
-    *first = rows != nullptr ? rows->first : nullptr;
-    return status == STATUS_DONE && rows == nullptr
-               ? say(STATUS_REFUSED, "cannot read the broker's answer")
-               : status;
-}
 
 static struct slice text_at(const struct json *row, int column)
 {
@@ -74,7 +44,7 @@ static void topic_add(struct report *r, const struct json *row)
     table_add_number(&r->table, number_at(row, 4));
 }
 
-/* The store's row, which those of the topics follow. *store is NULL if the broker is older. */
+/* The store's row, which those of the topics follow. */
 static int rows_ask(struct cluster *c, const struct json **store)
 {
     struct describe_log_dirs_topic none;
@@ -86,44 +56,22 @@ static int rows_ask(struct cluster *c, const struct json **store)
     if (out.error_code != ERR_NONE)
         return say_refused(out.error_code, SLICE("it needs Describe on the cluster"),
                            "to describe the tier");
-    const struct json *rows =
-        out.tier_status.size > 0 ? json_read(&c->arena, out.tier_status) : nullptr;
+    const struct json *rows = json_read(&c->arena, out.tier_status);
     *store = rows != nullptr ? rows->first : nullptr;
-    return STATUS_DONE;
+    return *store != nullptr ? STATUS_DONE : say(STATUS_REFUSED, "cannot read the broker's answer");
 }
 
-static int topics_query(struct report *r)
-{
-    struct slice last = SLICE("");
-    int status = STATUS_DONE;
-    for (bool more = true; more && status == STATUS_DONE;) {
-        const struct json *row;
-        char sql[sizeof(TOPICS) + 256];
-        snprintf(sql, sizeof(sql), TOPICS, SLICE_ARG(last));
-        status = query(r->c, sql, &row);
-        for (more = false; row != nullptr; row = row->next) {
-            more = slice_compare(text_at(row, 0), last) > 0;
-            last = text_at(row, 0);
-            topic_add(r, row);
-        }
-    }
-    return status;
-}
-
-static int topics_tell(struct report *r, const struct json *store)
+static void topics_tell(struct report *r, const struct json *store)
 {
     json_key(&r->json, "topics");
     json_open(&r->json, '[');
-    int status = store == nullptr ? topics_query(r) : STATUS_DONE;
-    for (const struct json *row = store != nullptr ? store->next : nullptr; row != nullptr;
-         row = row->next)
+    for (const struct json *row = store->next; row != nullptr; row = row->next)
         topic_add(r, row);
     json_close(&r->json, ']');
     if (r->table.cells.count > 0)
         table_print(&r->table);
-    else if (!r->c->json && status == STATUS_DONE)
+    else if (!r->c->json)
         printf("No topic is tiered.\n");
-    return status;
 }
 
 static void store_tell(struct report *r, const struct json *row)
@@ -182,18 +130,14 @@ int run_tier_status(struct cluster *c, const struct args *a)
     const struct json *store = nullptr;
     struct metadata_response brokers;
     int failures = 0;
-    if (channel_level(c->first) < OPERATE_LEVEL)
-        return say(STATUS_REFUSED, "the broker at %s:%d is no Millrace with tiered storage",
-                   c->first->host, c->first->port);
+    if (cluster_needs_millrace(c, "") != STATUS_DONE)
+        return STATUS_REFUSED;
     json_open(&r.json, '{');
     int status = cluster_metadata(c, nullptr, 0, &brokers);
     if (status == STATUS_DONE)
         status = rows_ask(c, &store);
-    if (status == STATUS_DONE)
-        status = topics_tell(&r, store);
-    if (status == STATUS_DONE && store == nullptr)
-        status = query(c, STORE, &store);
     if (status == STATUS_DONE) {
+        topics_tell(&r, store);
         store_tell(&r, store);
         fflush(stdout);
         status = failures_tell(&r, &failures);

@@ -155,11 +155,7 @@ static bool can_disconnect(const struct cluster *c)
 
 int run_user_disconnect(struct cluster *c, const struct args *a)
 {
-    if (!can_disconnect(c))
-        return say(STATUS_REFUSED,
-                   "the broker at %s:%d cannot do this: it is not Millrace, or an older version",
-                   c->first->host, c->first->port);
-    return disconnect(c, a->words.items[0], false);
+    return cluster_needs_millrace(c, "") ?: disconnect(c, a->words.items[0], false);
 }
 
 int run_user_delete(struct cluster *c, const struct args *a)

@@ -53,8 +53,6 @@ static void send_question(struct verifying *v, struct comparison *c, struct comp
         lost(v, c, r, false);
     else if (!cluster_stream(v->cluster, node))
         lost(v, c, r, true);
-    else if (channel_version(node->stream, API_CHECKSUM_REPLICA, 0) < 0)
-        comparison_drop(c, r, VERDICT_TOO_OLD);
     else
         channel_send(node->stream, API_CHECKSUM_REPLICA, 0, &c->question);
 }
@@ -119,7 +117,6 @@ static void sentence_write(struct buffer *b, const struct comparison *c, const s
 {
     static const char *const REASONS[] = {
         [VERDICT_DOWN] = "the broker is down, or cannot be reached from here",
-        [VERDICT_TOO_OLD] = "the broker is an older version of Millrace; upgrade it first",
         [VERDICT_OFFLINE] = "the replica is offline, or not loaded yet",
         [VERDICT_BUSY] = "other comparisons are running, or the log changes too fast"};
     buffer_printf(b, "the replica on broker %d ", r->node_id);
@@ -290,11 +287,8 @@ int run_cluster_verify(struct cluster *c, const struct args *a)
     struct verifying v = {.cluster = c};
     struct metadata_response m;
     int count = (int)a->words.count;
-    if (channel_level(c->first) == 0)
-        return say(STATUS_REFUSED,
-                   "the broker at %s:%d cannot compare replicas: it is not Millrace, or an older "
-                   "version",
-                   c->first->host, c->first->port);
+    if (cluster_needs_millrace(c, "") != STATUS_DONE)
+        return STATUS_REFUSED;
     int status = count > 0 ? cluster_topics(c, cluster_names(c, a->words.items, count), count, &m)
                            : cluster_metadata(c, nullptr, -1, &m);
     if (status == STATUS_DONE && count == 0)

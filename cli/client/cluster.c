@@ -5,6 +5,7 @@
 
 #include "proto/base/clock.h"
 #include "proto/base/order.h"
+#include "proto/level_floor.h"
 
 constexpr int REQUEST_TIMEOUT_MS = 30000;
 constexpr int COORDINATOR_MS = 20000;
@@ -458,4 +459,19 @@ int cluster_topic_await(struct cluster *c, const struct metadata_request *in, in
     if (error != ERR_NONE)
         return say_refused(error, SLICE_NULL, "topic " SLICE_FMT, SLICE_ARG(in->topics->name));
     return STATUS_DONE;
+}
+
+int cluster_needs_millrace(const struct cluster *c, const char *advice)
+{
+    int level = channel_level(c->first);
+    if (level >= LEVEL_FLOOR)
+        return STATUS_DONE;
+    if (level > 0)
+        return say(STATUS_REFUSED,
+                   "the broker at %s:%d is older than Millrace " LEVEL_FLOOR_RELEASE
+                   ". Use the program of its own version, or upgrade it",
+                   c->first->host, c->first->port);
+    return say(STATUS_REFUSED,
+               "this command needs Millrace. The broker at %s:%d is not Millrace%s%s",
+               c->first->host, c->first->port, advice[0] != '\0' ? ". " : "", advice);
 }

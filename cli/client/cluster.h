@@ -89,3 +89,7 @@ struct slice *cluster_names(struct cluster *c, char **words, int count);
 /* Sorts structs that begin with a slice, by that slice. */
 void sort_by_name(void *items, int32_t count, size_t size);
 void topics_sort(struct metadata_response *m);
+
+/* Refuses, and says so, unless the first broker serves Millrace's own requests. `advice` is for a
+ * broker that is not Millrace at all, and may be "". */
+[[nodiscard]] int cluster_needs_millrace(const struct cluster *c, const char *advice);

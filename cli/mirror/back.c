@@ -96,14 +96,12 @@ static int prepare(struct going_back *g)
     return status;
 }
 
-/* A step of broker/features/mirror/promotion/way_back.h. An older broker names no state of its
- * mirror, and knows only the first step. */
+/* A step of broker/features/mirror/promotion/way_back.h. */
 static int step(struct going_back *g, const char *action, struct alter_mirror_response *out)
 {
     struct metadata_response m;
     *out = (struct alter_mirror_response){0};
-    if (g->steps.topics_count == 0 ||
-        (g->sides.mirror.state.size == 0 && strcmp(action, "back") != 0))
+    if (g->steps.topics_count == 0)
         return STATUS_DONE;
     g->steps.action = slice_from_text(action);
     for (int64_t end_ms = clock_monotonic_ms() + LEAD_PATIENCE_MS;

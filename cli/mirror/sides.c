@@ -16,12 +16,8 @@ constexpr int PROBE_S = 3; /* so soon after its restart, a machine refuses the c
 
 static int require(const struct cluster *c)
 {
-    if (channel_version(c->first, API_DESCRIBE_MIRRORS, 0) == 0)
-        return STATUS_DONE;
-    return say(STATUS_REFUSED,
-               "the broker at %s:%d has no mirrors: it is not Millrace, or an older version. -b "
-               "names the cluster that copies, and --source the one that is copied",
-               c->first->host, c->first->port);
+    return cluster_needs_millrace(
+        c, "-b names the cluster that copies, and --source the one that is copied");
 }
 
 static int refusal(int16_t error_code, struct slice message, struct slice name)

@@ -509,8 +509,8 @@ int run_backup_create(struct cluster *c, const struct args *a)
         status = arg_number(a, "keep", 1, INT32_MAX, &k.keep);
     if (status == STATUS_DONE)
         status = lasting_check(a->words.items[0]);
-    if (status == STATUS_DONE && channel_version(c->first, API_COPY_METADATA, 0) < 0)
-        status = say(STATUS_REFUSED, "the broker is not Millrace, or too old. See docs/backup.md");
+    if (status == STATUS_DONE)
+        status = cluster_needs_millrace(c, "See docs/backup.md");
     if (status == STATUS_DONE)
         status = cluster_metadata(c, nullptr, 0, &m);
     if (status == STATUS_DONE && stored_open_url(&k.saving.stored, &config, a->words.items[0]) != 0)

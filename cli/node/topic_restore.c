@@ -399,8 +399,8 @@ static int group_restore(struct returning *k, const struct point_row *rows, int3
     return status;
 }
 
-/* Dead letters name their topic by its id, and this one has another. An older broker refuses the
- * setting, which costs only their redrive. */
+/* Dead letters name their topic by its id, and this one has another. A refusal of the
+ * setting costs only their redrive. */
 static void origin_note(struct returning *k)
 {
     char id[UUID_TEXT_SIZE];
@@ -497,8 +497,8 @@ static int source_load(struct returning *k, const struct args *a, const struct c
     int status = restore_accepts_check(a) ?: restore_choice_read(&k->m.choice, a);
     if (status != STATUS_DONE)
         return status;
-    if (channel_version(k->c->first, API_RESTORE_RECORDS, 0) < 0)
-        return say(STATUS_REFUSED, "the broker is not Millrace, or too old to restore a topic");
+    if (cluster_needs_millrace(k->c, "") != STATUS_DONE)
+        return STATUS_REFUSED;
     if (moment_find(&k->m, config, a->words.items[1]) != 0 || moment_load(&k->m, nullptr) != 0 ||
         moment_check_whole(&k->m) != 0)
         return STATUS_REFUSED;

@@ -3,7 +3,6 @@
 
 #include "coord/controller/balance.h"
 #include "coord/image/image_internal.h"
-#include "coord/image/level.h"
 
 /* Two or more brokers are many if they are more than one in this number. */
 constexpr int FEW = 4;
@@ -44,30 +43,17 @@ static void lost_find(struct absences *a, const struct image *img, int64_t down_
         vec_clear(&a->lost);
 }
 
-static bool rack_is_down(const struct image *img, struct slice rack)
-{
-    FOR_EACH (b, img->brokers, img->brokers_count)
-        if (slice_equal((*b)->rack, rack) && image_broker_active(img, (*b)->node_id))
-            return false;
-    return rack.size > 0;
-}
-
 void absences_look(struct absences *a, const struct image *img, int64_t lost_after_ms,
                    int64_t now_ms)
 {
-    struct absences next = {.looked = true, .missed = -1};
-    FOR_EACH (topic, img->topics, img->topics_count)
-        next.partitions += (*topic)->partitions_count;
+    struct absences next = {0};
     FOR_EACH (broker, img->brokers, img->brokers_count) {
         const struct image_broker *b = *broker;
         if (is_down(img, b))
             vec_push(&next.list,
                      ((struct absence){b->node_id, b->epoch, down_since(a, b, now_ms)}));
-        if (a->looked && next.partitions > a->partitions && rack_is_down(img, b->rack))
-            next.missed = b->node_id;
     }
-    /* Below this level the image does not say which brokers are loading. */
-    if (lost_after_ms > 0 && level_of(img) >= LEVEL_LOGS_COMPARED)
+    if (lost_after_ms > 0)
         lost_find(&next, img, now_ms - lost_after_ms);
     absences_deinit(a);
     *a = next;
@@ -77,5 +63,4 @@ void absences_postpone(struct absences *a, int64_t away_ms)
 {
     FOR_EACH (absent, a->list.items, a->list.count)
         absent->since_ms += away_ms;
-    a->looked = false;
 }

@@ -22,12 +22,9 @@ struct absence {
 /* A zeroed struct is valid: no broker is down. */
 struct absences {
     VEC(struct absence) list;
-    int64_t partitions; /* of the cluster at the last look */
-    bool looked;
     /* The results of the last look. */
     VEC(int32_t) lost; /* those that still have replicas */
     bool too_many;     /* a broker would be lost if fewer were down */
-    int32_t missed;    /* a broker whose whole rack was down when partitions were created, or -1 */
 };
 
 void absences_deinit(struct absences *a);

@@ -8,7 +8,7 @@
 #include "coord/controller/overdue.h"
 #include "coord/image/image_internal.h"
 #include "coord/image/image_resources.h"
-#include "coord/image/level.h"
+#include "coord/image/level_history.h"
 #include "coord/image/offline.h"
 #include "coord/metadata/placement.h"
 #include "proto/base/check.h"
@@ -72,7 +72,6 @@ struct controller {
     struct laggards laggards;
     size_t laggards_told; /* number of stuck partitions at the last warning */
     struct absences absences;
-    int level;             /* of the metadata, at the last look */
     const char *hindrance; /* of rebuilding, as it was last logged; NULL: none */
 };
 
@@ -178,7 +177,6 @@ void controller_activate(struct controller *c, const struct image *img, int64_t 
         waits_begin(c, now_ms);
     c->was_active = true;
     c->ticked_ms = now_ms;
-    c->level = level_of(img);
 }
 
 struct buffer *controller_effects_add(struct controller_effects *fx)
@@ -225,6 +223,13 @@ static bool is_dead(const struct controller *c, const struct session *s,
            now_ms - s->heard_ms >= c->options.session_timeout_ms;
 }
 
+/* The controller's only look at an old level. A cluster that crashed is fenced before it is raised
+ * to the floor, and shall remember who was in sync if its level can. */
+static bool fences_together(const struct image *img)
+{
+    return level_of(img) >= LEVEL_LOGS_COMPARED && !MUTANT(MUTANT_FENCED_ONE_BY_ONE);
+}
+
 /* Whether it is open if brokers died together. If they were fenced one by one, each would leave its
  * partitions to the next, and the metadata would forget that all of them were in sync.
  *
@@ -234,7 +239,7 @@ static bool is_dead(const struct controller *c, const struct session *s,
 static bool fences_wait(struct controller *c, const struct image *img, int64_t now_ms)
 {
     bool unknown = false, unheard = false, living = false, restarted = false;
-    if (level_of(img) < LEVEL_LOGS_COMPARED || MUTANT(MUTANT_FENCED_ONE_BY_ONE))
+    if (!fences_together(img))
         return false;
     FOR_EACH (b, img->brokers, img->brokers_count) {
         const struct session *s = session_find(c, (*b)->node_id);
@@ -255,8 +260,7 @@ static bool fences_wait(struct controller *c, const struct image *img, int64_t n
 static void fences_encode(const struct image *img, struct fence_brokers *dead,
                           struct controller_effects *fx)
 {
-    bool together = level_of(img) >= LEVEL_LOGS_COMPARED && !MUTANT(MUTANT_FENCED_ONE_BY_ONE);
-    if (together && dead->brokers_count > 1) {
+    if (fences_together(img) && dead->brokers_count > 1) {
         command_encode_fence_brokers(controller_effects_add(fx), dead);
         return;
     }
@@ -362,8 +366,7 @@ static void hello_of_new(struct controller *c, const struct image *img, struct s
     }
     /* Either the broker's metadata is not up to date yet, or its process is dead and the hello
      * arrived late. */
-    bool first = level_of(img) < LEVEL_FORMER_EPOCH;
-    if (b != nullptr && !first && hello->broker.former_epoch < b->epoch)
+    if (b != nullptr && hello->broker.former_epoch < b->epoch)
         return;
     if (b != nullptr && !incumbent_dead(c, s, b, &hello->broker, now_ms)) {
         answer->error_code = ERR_DUPLICATE_BROKER_REGISTRATION;
@@ -379,13 +382,9 @@ static void hello_of_new(struct controller *c, const struct image *img, struct s
         return;
     if (!propose(s, COMMAND_REGISTER_BROKER, now_ms))
         return;
-    struct register_broker broker = hello->broker;
-    broker.former_epoch = first ? 0 : broker.former_epoch;
-    if (level_of(img) < LEVEL_LAST_KNOWN_LEADER)
-        broker.new_disk = 0;
-    if (c->options.balance_enabled && b != nullptr && !slice_equal(b->rack, broker.rack))
+    if (c->options.balance_enabled && b != nullptr && !slice_equal(b->rack, hello->broker.rack))
         unsettle(img, b->node_id, fx);
-    command_encode_register_broker(controller_effects_add(fx), &broker);
+    command_encode_register_broker(controller_effects_add(fx), &hello->broker);
 }
 
 static void hello_of_registered(const struct image *img, const struct image_broker *b,
@@ -578,26 +577,6 @@ static void drain(const struct controller *c, const struct image *img,
     moves_propose(&moves, "drain", fx);
 }
 
-static void absences_follow(struct controller *c, const struct image *img, int64_t now_ms,
-                            struct controller_effects *fx)
-{
-    absences_look(&c->absences, img, c->options.rebuild_after_ms, now_ms);
-    if (level_of(img) < LEVEL_MISSED_RACKS && c->absences.missed >= 0 && balance_lacks_racks(img))
-        unsettle(img, c->absences.missed, fx);
-}
-
-/* The software of lower levels left replicas in one rack when racks were set later. */
-static void upgrade_follow(struct controller *c, const struct image *img,
-                           struct controller_effects *fx)
-{
-    int before = c->level;
-    c->level = level_of(img);
-    if (before >= LEVEL_DEMOTIONS || c->level < LEVEL_DEMOTIONS || !balance_lacks_racks(img))
-        return;
-    FOR_EACH (b, img->brokers, img->brokers_count)
-        unsettle(img, (*b)->node_id, fx);
-}
-
 static void rebuild(struct controller *c, const struct image *img, bool sized,
                     struct controller_effects *fx)
 {
@@ -744,10 +723,8 @@ static void replicas_move(struct controller *c, const struct image *img, int64_t
                           struct controller_effects *fx)
 {
     bool enabled = c->options.balance_enabled;
-    if (enabled) {
-        absences_follow(c, img, now_ms, fx);
-        upgrade_follow(c, img, fx);
-    }
+    if (enabled)
+        absences_look(&c->absences, img, c->options.rebuild_after_ms, now_ms);
     bool sized = sizes_known(c, img, now_ms, fx);
     laggards_follow(c, img, now_ms);
     size_t before = fx->commands.count;

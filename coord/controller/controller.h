@@ -82,7 +82,7 @@ struct controller_hello {
     bool want_shutdown;
     int64_t applied_index; /* index of the metadata whose roles the broker has taken over */
     uint64_t connection;   /* a number other than 0 for the connection that the hello came on */
-    struct health_report health; /* older software measures nothing */
+    struct health_report health;
 };
 
 struct controller_answer {

@@ -6,7 +6,6 @@
 #include "coord/controller/controller.h"
 #include "coord/controller/recall.h"
 #include "coord/image/image_internal.h"
-#include "coord/image/level.h"
 #include "proto/base/backoff.h"
 #include "proto/base/logging.h"
 
@@ -246,8 +245,7 @@ static bool lease_recall(const struct demotions *d, struct watched *w, enum reca
 static bool begins_to_fail_over(const struct demotions *d, const struct image *img,
                                 const struct image_broker *b, int64_t now_ms)
 {
-    if (!d->suspect || b->demotion.fails_over || b->shutting_down ||
-        level_of(img) < LEVEL_MILD_DEMOTIONS)
+    if (!d->suspect || b->demotion.fails_over || b->shutting_down)
         return false;
     struct health_view view = view_new(d, img, now_ms);
     bool fails_over = health_judge(&view, view_find(&view, b->node_id)).fails_over;
@@ -259,7 +257,7 @@ struct health_advice demotions_hear(struct demotions *d, const struct image *img
                                     const struct image_broker *b,
                                     const struct health_report *report, int64_t now_ms)
 {
-    if (b->starting || level_of(img) < LEVEL_DEMOTIONS)
+    if (b->starting)
         return (struct health_advice){0};
     struct watched *w = watched_get(d, img, b, report, now_ms);
     if (!is_heard(d, w, now_ms)) {
@@ -457,7 +455,6 @@ bool demotions_tick(struct demotions *d, const struct image *img, int64_t now_ms
         const struct image_broker *b = image_find_broker(img, seen->node_id);
         struct watched *w = watched_find(d, seen->node_id);
         struct health_verdict verdict = judge(w, &view, seen, now_ms);
-        verdict.fails_over &= level_of(img) >= LEVEL_MILD_DEMOTIONS;
         d->suspect |= verdict.suspect;
         ends |= verdict_follow(d, w, img, &verdict, now_ms, fx);
         stale_fence(d, w, b, &verdict, now_ms);

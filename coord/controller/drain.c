@@ -5,7 +5,6 @@
 #include "coord/image/cordon.h"
 #include "coord/image/demotion.h"
 #include "coord/image/image_internal.h"
-#include "coord/image/level.h"
 #include "coord/image/topic_name.h"
 
 int32_t drain_left(const struct image *img, int32_t node_id)
@@ -123,8 +122,7 @@ static bool shares_rack(const struct drain *d, const struct image_partition *p,
     return false;
 }
 
-/* A broker that the partition's move would leave, and that can keep its replica instead. Below
- * LEVEL_WHOLE_MOVES, such a move would end before its other replicas are in sync. A slow one
+/* A broker that the partition's move would leave, and that can keep its replica instead. A slow one
  * outside the ISR may have nothing, so it only replaces a broker that will not come back. */
 static struct load *keeper_find(struct drain *d, const struct image_topic *topic, int32_t id,
                                 const struct balance_move *m)
@@ -140,7 +138,7 @@ static struct load *keeper_find(struct drain *d, const struct image_topic *topic
             !ids_contain(m->replicas, m->replicas_count, l->node_id) &&
             (best == nullptr || shares_rack(d, p, m, id, best)))
             best = l;
-    return level_of(b->img) >= LEVEL_WHOLE_MOVES ? best : nullptr;
+    return best;
 }
 
 /* Chooses the broker that gets a replica in place of a drained one. Brokers on a rack without a

@@ -13,7 +13,6 @@ constexpr int REACH_ERROR_SIZE = 120;
 
 enum reach_answer {
     REACH_SILENT, /* the node could not be asked */
-    REACH_OLDER,  /* its version cannot try */
     REACH_TRIED,
 };
 

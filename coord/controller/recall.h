@@ -4,7 +4,7 @@
  *
  *   wanted -> answers name the recall, and grant no lease -> a hello names it too -> the command
  *
- * That takes a round trip. If no hello names it, as with older brokers, the lease has to run out.
+ * That takes a round trip. If no hello names it, the lease has to run out.
  * The next lease comes when the broker has the roles of an image that shows the command's effect.
  */
 #pragma once

@@ -109,17 +109,12 @@ static bool remains(const struct restart *r, int32_t id)
                                 (node_only_votes(r->img, id) && !reach_is_silent(r->reach, id)));
 }
 
-/* A node of an older version holds nothing up, because an upgrade needs restarts. */
 static bool links_check(const struct restart *r)
 {
     int broken = 0;
     FOR_EACH (n, r->reach->nodes.items, r->reach->nodes.count) {
         if (!remains(r, n->node_id))
             continue;
-        if (n->answer == REACH_OLDER)
-            buffer_printf(r->out,
-                          "unknown   node %d has an older version, which cannot try its links\n",
-                          n->node_id);
         if (n->answer == REACH_SILENT && broken++ < SHOWN_MAX)
             buffer_printf(r->out, "wait      node %d could not be asked about its links: %s\n",
                           n->node_id, n->error);

@@ -60,10 +60,8 @@ void database_groups_touched(struct database *s, const struct changes *changes, 
 int64_t database_changed_index(const struct database *s);
 
 /* Limits for the metadata. libraft writes a snapshot with one system call, which can write up to 2
- * GiB. The rest is for commands that are not refused. Below LEVEL_LARGE_METADATA, a snapshot has at
- * most 1 GiB. */
+ * GiB. The rest is for commands that are not refused. */
 constexpr int64_t DATABASE_BYTES_MAX = 3LL << 29;
-constexpr int64_t DATABASE_BYTES_MAX_BEFORE = 3LL << 28;
 /* database_size.c. */
 void database_limit(struct database *s, int64_t bytes_max);
 /* Call it after each entry. */

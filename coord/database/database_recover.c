@@ -5,6 +5,7 @@
 #include "coord/image/image_resources.h"
 #include "coord/image/image_schemas.h"
 #include "coord/image/image_tier.h"
+#include "coord/image/level.h"
 #include "proto/base/buffer.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
@@ -19,7 +20,6 @@
 #define ON_RESTORE(sql)                                                      sql ";"
 #define FROM_STORE(sql)
 static const char TAKE_OVER[] = "BEGIN;"
-#include "coord/image/level.h"
 #include "coord/image/tables.def"
     ;
 

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "coord/image/image_internal.h"
-#include "coord/image/level.h"
+#include "coord/image/level_history.h"
 #include "coord/image/min_isr.h"
 #include "coord/image/move_end.h"
 #include "coord/image/topic_config.h"

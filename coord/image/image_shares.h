@@ -17,8 +17,8 @@ struct image_share {
     /* The state epoch. It grows over the whole cluster and is never given out twice. State of
      * another epoch is void. */
     int64_t epoch;
-    /* Where the queue begins if it has no stored state, or SHARE_START_UNSET. From
-     * LEVEL_QUEUE_STARTS on it follows the queue's start, some seconds behind. */
+    /* Where the queue begins if it has no stored state, or SHARE_START_UNSET. It
+     * follows the queue's start, some seconds behind. */
     int64_t start_offset;
 };
 

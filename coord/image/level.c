@@ -7,6 +7,7 @@
 
 #include "coord/image/image_resources.h"
 #include "proto/base/logging.h"
+#include "proto/base/vec.h"
 
 static int parse(struct slice value)
 {

@@ -1,7 +1,7 @@
 /* See min_isr.h. */
 #include "coord/image/min_isr.h"
 
-#include "coord/image/level.h"
+#include "coord/image/level_history.h"
 #include "coord/image/topic_config.h"
 
 int min_isr_setting(const struct image *img, const struct image_topic *topic)

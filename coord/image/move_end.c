@@ -1,7 +1,7 @@
 /* See move_end.h. */
 #include "coord/image/move_end.h"
 
-#include "coord/image/level.h"
+#include "coord/image/level_history.h"
 #include "proto/base/ids.h"
 
 bool move_may_end(const struct image *img, const struct image_partition *p, int min_isr,
@@ -17,7 +17,7 @@ bool move_may_end(const struct image *img, const struct image_partition *p, int 
             return false;
     }
     int level = level_of(img);
-    if (copies == p->replicas_count - p->removing_count || level < LEVEL_WHOLE_MOVES)
+    if (copies == p->replicas_count - p->removing_count)
         return copies > 0;
     /* Without a leader, nobody knows whether the members of the ISR still have their logs. */
     return level >= LEVEL_REPLACING_MOVES && p->leader >= 0 &&

@@ -5,8 +5,6 @@
  * move costs no copy: all new replicas are in sync, and they are at least as many as it removes.
  * Unlike in Kafka, two copies must also remain in sync, and min.insync.replicas. Records may have
  * been acknowledged with the help of the old replica.
- *
- * Below LEVEL_WHOLE_MOVES, only the new replicas count.
  */
 #pragma once
 

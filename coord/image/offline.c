@@ -3,11 +3,9 @@
 
 #include "coord/image/best_log.h"
 #include "coord/image/image_internal.h"
-#include "coord/image/level.h"
 #include "proto/base/vec.h"
 
-static const char *member_state(const struct image *img, const struct image_partition *p,
-                                int32_t node_id)
+static const char *member_state(const struct image *img, int32_t node_id)
 {
     const struct image_broker *b = image_find_broker(img, node_id);
     if (b == nullptr)
@@ -16,43 +14,7 @@ static const char *member_state(const struct image *img, const struct image_part
         return "down";
     if (b->shutting_down)
         return "stopping";
-    return p->awaits_leader && image_replica_able(img, p, node_id)
-               ? "up, waiting for the last leader"
-               : "up, but this replica is offline";
-}
-
-/* Prints members like "3 (down), 4 (unregistered)". Returns how many of them are registered and
- * down. */
-static int members_print(const struct image *img, const struct image_partition *p, bool eligible,
-                         const char *before, struct buffer *out)
-{
-    int down = 0;
-    const int32_t *ids = eligible ? p->elr : p->isr;
-    for (int i = 0; i < (eligible ? p->elr_count : p->isr_count); i++) {
-        const struct image_broker *b = image_find_broker(img, ids[i]);
-        down += b != nullptr && b->fenced;
-        buffer_printf(out, "%s%d (%s)", i == 0 ? before : ", ", ids[i],
-                      member_state(img, p, ids[i]));
-    }
-    return down;
-}
-
-static void explain_by_order(const struct image *img, const struct image_partition *p,
-                             struct buffer *out)
-{
-    int down = members_print(img, p, false, "all committed records are on broker ", out);
-    down += members_print(img, p, true, " and, as eligible replicas, on ", out);
-    buffer_printf(
-        out, down > 0 ? ": it comes back when %s starts" : ": %s does not recover automatically",
-        down > 0 ? (down > 1 ? "one of them" : "that one") : "it");
-    const char *before = "; or it comes back without some records, by an unclean election of ";
-    for (int i = 0; i < p->replicas_count; i++) {
-        int32_t id = p->replicas[i];
-        if (!image_replica_able(img, p, id) || ids_contain(p->isr, p->isr_count, id))
-            continue;
-        buffer_printf(out, "%s%d", before, id);
-        before = " or ";
-    }
+    return "up, but this replica is offline";
 }
 
 /* Prints a replica like "2 (down)" or "3 (damaged, up to offset 1000)". */
@@ -66,7 +28,7 @@ static void replica_print(const struct image *img, const struct image_topic *top
     if (best_log_awaits(img, topic, index, node_id))
         buffer_printf(out, "%s", b->starting ? "starting" : "reading its log");
     else if (!image_broker_active(img, node_id))
-        buffer_printf(out, "%s", member_state(img, p, node_id));
+        buffer_printf(out, "%s", member_state(img, node_id));
     else if (r == nullptr)
         buffer_printf(out, "demoted");
     else if (r->condition == LOG_UNREADABLE)
@@ -121,8 +83,8 @@ static int awaited_print(const struct image *img, const struct image_topic *topi
     return count;
 }
 
-static void explain_by_logs(const struct image *img, const struct image_topic *topic, int32_t index,
-                            struct buffer *out)
+void offline_explain(const struct image *img, const struct image_topic *topic, int32_t index,
+                     struct buffer *out)
 {
     const struct image_partition *p = &topic->partitions[index];
     const char *before = "the replicas in sync were on broker ";
@@ -146,40 +108,16 @@ static void explain_by_logs(const struct image *img, const struct image_topic *t
                       best->node_id, (long long)best->end_offset);
 }
 
-void offline_explain(const struct image *img, const struct image_topic *topic, int32_t index,
-                     struct buffer *out)
+bool offline_wants_report(const struct image_partition *p, int32_t node_id, bool works)
 {
-    if (level_of(img) >= LEVEL_LOGS_COMPARED)
-        explain_by_logs(img, topic, index, out);
-    else
-        explain_by_order(img, &topic->partitions[index], out);
-}
-
-bool offline_wants_report(const struct image *img, const struct image_partition *p, int32_t node_id,
-                          bool works)
-{
-    return p->leader < 0 && level_of(img) >= LEVEL_LOGS_COMPARED &&
-           ids_contain(p->replicas, p->replicas_count, node_id) &&
+    return p->leader < 0 && ids_contain(p->replicas, p->replicas_count, node_id) &&
            partition_find_report(p, node_id) == nullptr &&
-           offline_news(img, p, node_id, works) == OFFLINE_KNOWN &&
+           offline_news(p, node_id, works) == OFFLINE_KNOWN &&
            !(works && partition_is_sure_of(p, node_id));
 }
 
-/* Below LEVEL_OFFLINE_REPLICAS the metadata does not say which replicas failed. But it does say
- * whether the cluster still relies on this one, and a report ends that. The last replica in sync
- * stays in the ISR even after a report, so it does not count. */
-static bool is_counted_on(const struct image_partition *p, int32_t node_id)
+enum offline_news offline_news(const struct image_partition *p, int32_t node_id, bool works)
 {
-    bool member = partition_has_member(p, node_id);
-    return p->leader == node_id || p->last_known_leader == node_id ||
-           (member && p->isr_count + p->elr_count > 1);
-}
-
-enum offline_news offline_news(const struct image *img, const struct image_partition *p,
-                               int32_t node_id, bool works)
-{
-    if (level_of(img) < LEVEL_OFFLINE_REPLICAS)
-        return !works && is_counted_on(p, node_id) ? OFFLINE_FAILED : OFFLINE_KNOWN;
     if (works != ids_contain(p->offline, p->offline_count, node_id))
         return OFFLINE_KNOWN;
     return works ? OFFLINE_RETURNED : OFFLINE_FAILED;

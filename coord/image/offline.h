@@ -16,9 +16,7 @@ enum offline_news { OFFLINE_KNOWN, OFFLINE_FAILED, OFFLINE_RETURNED };
 /* What this broker has to report about its replica. `works` is false when the replica has failed.
  * Once the controller has accepted a report, the result is OFFLINE_KNOWN, so a report never causes
  * another one. */
-enum offline_news offline_news(const struct image *img, const struct image_partition *p,
-                               int32_t node_id, bool works);
+enum offline_news offline_news(const struct image_partition *p, int32_t node_id, bool works);
 /* Whether this broker has to report its log (best_log.h). A replica that has failed, or works
  * again, reports that first. A replica that is sure to be complete is elected without a report. */
-bool offline_wants_report(const struct image *img, const struct image_partition *p, int32_t node_id,
-                          bool works);
+bool offline_wants_report(const struct image_partition *p, int32_t node_id, bool works);

@@ -45,7 +45,7 @@ static const struct refusal {
     {TOPIC_USE_IN_STREAMS, INTERNAL, ERR_STREAMS_INVALID_TOPOLOGY, nullptr},
     {TOPIC_ENABLE_TIER, INTERNAL, ERR_INVALID_CONFIG,
      "An internal topic cannot use tiered storage"},
-    /* From LEVEL_TIER_HOLDS on, topic_settings.c lets a copy upload. */
+    /* topic_settings.c lets a copy upload. */
     {TOPIC_UPLOAD, INTERNAL | COPIES, ERR_POLICY_VIOLATION, nullptr},
     {TOPIC_COPY_BY_MIRROR, INTERNAL, INVALID, nullptr},
 };

@@ -31,43 +31,43 @@ constexpr int QUORUM_COMMAND_BYTES_MAX = 8 << 20;
  * which the command was added. While the cluster is below it, quorum_submit() refuses the
  * command. */
 #define COMMANDS(X)                                                                                \
-    X(FORM_CLUSTER, 1, 1, form_cluster, form_cluster)                                              \
-    X(REGISTER_BROKER, 2, 1, register_broker, register_broker)                                     \
-    X(FENCE_BROKER, 3, 1, fence_broker, broker_change)                                             \
-    X(UNFENCE_BROKER, 4, 1, unfence_broker, broker_change)                                         \
-    X(SHUTDOWN_BROKER, 5, 1, shutdown_broker, broker_change)                                       \
-    X(UNREGISTER_BROKER, 6, 1, unregister_broker, broker_change)                                   \
-    X(CREATE_TOPIC, 7, 1, create_topic, create_topic)                                              \
-    X(DELETE_TOPIC, 8, 1, delete_topic, delete_topic)                                              \
+    X(FORM_CLUSTER, 1, 2, form_cluster, form_cluster)                                              \
+    X(REGISTER_BROKER, 2, 2, register_broker, register_broker)                                     \
+    X(FENCE_BROKER, 3, 2, fence_broker, broker_change)                                             \
+    X(UNFENCE_BROKER, 4, 2, unfence_broker, broker_change)                                         \
+    X(SHUTDOWN_BROKER, 5, 2, shutdown_broker, broker_change)                                       \
+    X(UNREGISTER_BROKER, 6, 2, unregister_broker, broker_change)                                   \
+    X(CREATE_TOPIC, 7, 2, create_topic, create_topic)                                              \
+    X(DELETE_TOPIC, 8, 2, delete_topic, delete_topic)                                              \
     X(DELETE_AND_KEEP, 82, 5, delete_and_keep, delete_and_keep)                                    \
     X(UNDELETE_TOPIC, 80, 5, undelete_topic, undelete_topic)                                       \
     X(PURGE_TOPIC, 81, 5, purge_topic, purge_topic)                                                \
-    X(CREATE_PARTITIONS, 9, 1, create_partitions, create_partitions)                               \
-    X(ALTER_CONFIGS, 10, 1, alter_configs, alter_configs)                                          \
-    X(ALTER_PARTITION, 11, 1, alter_partition, alter_partition)                                    \
-    X(ELECT_LEADERS, 12, 1, elect_leaders, elect_leaders)                                          \
-    X(ALLOCATE_PRODUCER_IDS, 13, 1, allocate_producer_ids, allocate_producer_ids)                  \
-    X(PUT_GROUP, 14, 1, put_group, put_group)                                                      \
-    X(COMMIT_OFFSETS, 15, 1, commit_offsets, commit_offsets)                                       \
-    X(DELETE_OFFSETS, 16, 1, delete_offsets, delete_offsets)                                       \
+    X(CREATE_PARTITIONS, 9, 2, create_partitions, create_partitions)                               \
+    X(ALTER_CONFIGS, 10, 2, alter_configs, alter_configs)                                          \
+    X(ALTER_PARTITION, 11, 2, alter_partition, alter_partition)                                    \
+    X(ELECT_LEADERS, 12, 2, elect_leaders, elect_leaders)                                          \
+    X(ALLOCATE_PRODUCER_IDS, 13, 2, allocate_producer_ids, allocate_producer_ids)                  \
+    X(PUT_GROUP, 14, 2, put_group, put_group)                                                      \
+    X(COMMIT_OFFSETS, 15, 2, commit_offsets, commit_offsets)                                       \
+    X(DELETE_OFFSETS, 16, 2, delete_offsets, delete_offsets)                                       \
     X(PUT_GROUP_PARTS, 17, 3, put_group_parts, put_group_parts)                                    \
     X(PUT_SHARES, 18, 4, put_shares, put_shares)                                                   \
     X(DELETE_SHARES, 19, 4, delete_shares, delete_shares)                                          \
     X(NOTE_SHARE_STARTS, 90, 5, note_share_starts, note_share_starts)                              \
-    X(ALTER_RESOURCE, 20, 1, alter_resource, alter_resource)                                       \
-    X(ALTER_REASSIGNMENT, 21, 1, alter_reassignment, alter_reassignment)                           \
-    X(REPLICA_FAILED, 22, 1, replica_failed, replica_failed)                                       \
+    X(ALTER_RESOURCE, 20, 2, alter_resource, alter_resource)                                       \
+    X(ALTER_REASSIGNMENT, 21, 2, alter_reassignment, alter_reassignment)                           \
+    X(REPLICA_FAILED, 22, 2, replica_failed, replica_failed)                                       \
     X(REPORT_LOGS, 23, 4, report_logs, report_logs)                                                \
     X(FENCE_BROKERS, 24, 4, fence_brokers, fence_brokers)                                          \
     X(DEMOTE_BROKER, 25, 5, demote_broker, demote_broker)                                          \
     X(TIER_COMMIT, 29, 4, tier_commit, tier_commit)                                                \
-    X(INIT_TXN_PRODUCER, 30, 1, init_txn_producer, init_txn_producer)                              \
-    X(ADD_TO_TXN, 31, 1, add_to_txn, add_to_txn)                                                   \
-    X(COMMIT_TXN_OFFSETS, 32, 1, commit_txn_offsets, commit_txn_offsets)                           \
-    X(END_TXN, 33, 1, end_txn, end_txn)                                                            \
-    X(TIME_OUT_TXN, 34, 1, time_out_txn, time_out_txn)                                             \
-    X(COMPLETE_TXN, 35, 1, complete_txn, complete_txn)                                             \
-    X(FORGET_TXN, 36, 1, forget_txn, forget_txn)                                                   \
+    X(INIT_TXN_PRODUCER, 30, 2, init_txn_producer, init_txn_producer)                              \
+    X(ADD_TO_TXN, 31, 2, add_to_txn, add_to_txn)                                                   \
+    X(COMMIT_TXN_OFFSETS, 32, 2, commit_txn_offsets, commit_txn_offsets)                           \
+    X(END_TXN, 33, 2, end_txn, end_txn)                                                            \
+    X(TIME_OUT_TXN, 34, 2, time_out_txn, time_out_txn)                                             \
+    X(COMPLETE_TXN, 35, 2, complete_txn, complete_txn)                                             \
+    X(FORGET_TXN, 36, 2, forget_txn, forget_txn)                                                   \
     X(PUT_SCHEMA, 100, 5, put_schema, put_schema)                                                  \
     X(DELETE_SCHEMAS, 101, 5, delete_schemas, delete_schemas)                                      \
     X(SET_SUBJECT, 102, 5, set_subject, set_subject)                                               \
@@ -77,7 +77,7 @@ constexpr int QUORUM_COMMAND_BYTES_MAX = 8 << 20;
     X(ALTER_USERS, 40, 3, alter_users, alter_users)                                                \
     X(CREATE_ACLS, 41, 3, create_acls, change_acls)                                                \
     X(DELETE_ACLS, 42, 3, delete_acls, change_acls)                                                \
-    X(FORM_WITH_USERS, 43, 1, form_with_users, form_with_users)                                    \
+    X(FORM_WITH_USERS, 43, 2, form_with_users, form_with_users)                                    \
     X(CREATE_TOKEN, 44, 3, create_token, create_token)                                             \
     X(EXPIRE_TOKEN, 45, 3, expire_token, expire_token)                                             \
     X(CREATE_MIRROR, 50, 4, create_mirror, create_mirror)                                          \
@@ -114,8 +114,7 @@ struct form_cluster {
  * clean_epoch: the broker epoch under which this broker last stopped cleanly, -1: it did not.
  * former_epoch: the broker epoch of the registration that this one replaces, 0: the broker knows of
  * none.
- * new_disk: not 0 when replicas of this broker may be gone (from LEVEL_LAST_KNOWN_LEADER on, else
- * 0).
+ * new_disk: not 0 when replicas of this broker may be gone.
  *   ERR_DUPLICATE_BROKER_REGISTRATION  another incarnation is not fenced
  *   ERR_STALE_BROKER_EPOCH  there was a later registration than former_epoch, so this command
  *                           comes from a process that was replaced since */
@@ -497,8 +496,8 @@ struct time_out_txn {
 
 /* All markers of a transaction are written. The producer id and epoch are those of the markers. The
  * next transaction can have the same epoch, so start_ms says which one is meant, by the clock of
- * its coordinator. slot_epoch shows that the sender is still the coordinator. Both are set from
- * LEVEL_TXN_ATTEMPTS on. When they are 0, the command completes whichever transaction is ending,
+ * its coordinator. slot_epoch shows that the sender is still the coordinator. When
+ * they are 0, the command completes whichever transaction is ending,
  * and any node may send it.
  *   ERR_NOT_COORDINATOR */
 struct complete_txn {

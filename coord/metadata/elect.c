@@ -34,7 +34,7 @@
 
 #include "coord/image/best_log.h"
 #include "coord/image/image_internal.h"
-#include "coord/image/level.h"
+#include "coord/image/level_history.h"
 #include "coord/image/min_isr.h"
 #include "coord/image/topic_config.h"
 #include "coord/metadata/elect_by_order.h"
@@ -95,13 +95,12 @@ void election_init(struct election *e, const struct image *img, const struct ima
 {
     const struct image_partition *p = &topic->partitions[partition];
     int min_isr = min_isr_setting(img, topic);
-    int level = level_of(img);
     *e = (struct election){.img = img,
                            .p = p,
                            .topic = topic,
                            .topic_id = topic->id,
                            .index = partition,
-                           .by_logs = level >= LEVEL_LOGS_COMPARED,
+                           .by_logs = level_of(img) >= LEVEL_LOGS_COMPARED,
                            .wanted_isr = min_isr,
                            .min_isr = min_isr_of(img, min_isr, p->replicas_count, p->adding_count),
                            .leader = p->leader,
@@ -109,8 +108,7 @@ void election_init(struct election *e, const struct image *img, const struct ima
     e->unclean_allowed =
         topic_config_number(img, topic, "unclean.leader.election.enable", nullptr) != 0;
     e->last_known_leader = p->leader >= 0 ? p->leader : p->last_known_leader;
-    if (level < LEVEL_LAST_KNOWN_LEADER || e->by_logs ||
-        !ids_contain(p->replicas, p->replicas_count, e->last_known_leader))
+    if (e->by_logs || !ids_contain(p->replicas, p->replicas_count, e->last_known_leader))
         e->last_known_leader = -1;
     e->awaits_leader = p->awaits_leader && !e->by_logs;
     ids_set(&e->isr, p->isr, p->isr_count);

@@ -1,7 +1,7 @@
 /* The elections of the levels below LEVEL_LOGS_COMPARED. */
 #include "coord/metadata/elect_by_order.h"
 
-#include "coord/image/level.h"
+#include "coord/image/level_history.h"
 
 /* True when the last known leader can be expected to come back. An unregistered broker does not
  * come back by itself. */

@@ -5,7 +5,7 @@
 #include "coord/image/cordon.h"
 #include "coord/image/demotion.h"
 #include "coord/image/image_resources.h"
-#include "coord/image/level.h"
+#include "coord/image/level_history.h"
 #include "coord/metadata/metadata_internal.h"
 #include "proto/base/mutant.h"
 
@@ -37,7 +37,7 @@ enum error_code apply_form_cluster(struct apply *a, const struct form_cluster *c
         configs_put(&img->broker_configs, &img->broker_configs_count, config->name, config->value);
     if (c->configs_count > 0)
         apply_changed(a, (struct change){.kind = CHANGE_CONFIG});
-    if (c->level > LEVEL_FIRST)
+    if (c->level > 0)
         level_begin(a, c->level);
     return ERR_NONE;
 }
@@ -71,7 +71,7 @@ static enum error_code check_registration(struct apply *a, const struct register
     if (old != nullptr && !old->fenced)
         return reason_refuse(&a->reason, ERR_DUPLICATE_BROKER_REGISTRATION,
                              "Another process with node id %d is alive", c->node_id);
-    if (old != nullptr && level_of(a->m->img) >= LEVEL_FORMER_EPOCH && c->former_epoch < old->epoch)
+    if (old != nullptr && c->former_epoch < old->epoch)
         return reason_refuse(&a->reason, ERR_STALE_BROKER_EPOCH,
                              "Broker %d has a newer registration than this process", c->node_id);
     return ERR_NONE;

@@ -3,7 +3,7 @@
 #include "coord/image/cordon.h"
 #include "coord/image/image_resources.h"
 #include "coord/image/image_tier.h"
-#include "coord/image/level.h"
+#include "coord/image/level_history.h"
 #include "coord/image/resource_config.h"
 #include "coord/image/topic_config.h"
 #include "coord/image/topic_config_set.h"

@@ -3,7 +3,7 @@
  * slot's epoch protects them: a command of a coordinator that was replaced is refused, even when it
  * arrives late.
  */
-#include "coord/image/level.h"
+#include "coord/image/level_history.h"
 #include "coord/metadata/metadata_internal.h"
 #include "proto/base/mutant.h"
 
@@ -43,8 +43,7 @@ enum error_code apply_put_group_parts(struct apply *a, const struct put_group_pa
 
 bool commit_is_late(const struct apply *a, const struct command_offset *row)
 {
-    return image_find_topic(a->m->img, row->topic) == nullptr &&
-           level_of(a->m->img) >= LEVEL_OFFSETS_OF_TOPICS;
+    return image_find_topic(a->m->img, row->topic) == nullptr;
 }
 
 bool commits_newest(const struct apply *a)

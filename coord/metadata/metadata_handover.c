@@ -9,7 +9,7 @@
  * If the successor has stalled, only a move elects it. A demoted leader tries again, in a new
  * partition epoch.
  */
-#include "coord/image/level.h"
+#include "coord/image/level_history.h"
 #include "coord/metadata/elect.h"
 #include "coord/metadata/metadata_internal.h"
 #include "proto/handover.h"

@@ -1,7 +1,7 @@
 /* Mirrors, the states of their topics, and the numbers that two clusters must not share. */
 #include "coord/image/image_mirrors.h"
 #include "coord/image/image_tier.h"
-#include "coord/image/level.h"
+#include "coord/image/level_history.h"
 #include "coord/metadata/metadata_internal.h"
 #include "proto/base/mutant.h"
 #include "proto/wire.h"

@@ -11,7 +11,7 @@
  * everything anew.) Below that level the metadata does not say which replicas failed.
  */
 #include "coord/image/best_log.h"
-#include "coord/image/level.h"
+#include "coord/image/level_history.h"
 #include "coord/metadata/elect.h"
 #include "coord/metadata/metadata_internal.h"
 

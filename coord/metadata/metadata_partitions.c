@@ -1,6 +1,5 @@
 /* Partitions: checked again when brokers change, changed by their leaders, and elections on
  * request. */
-#include "coord/image/level.h"
 #include "coord/metadata/elect.h"
 #include "coord/metadata/metadata_internal.h"
 #include "proto/base/mutant.h"

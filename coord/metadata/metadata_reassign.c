@@ -14,7 +14,7 @@
 #include "coord/image/best_log.h"
 #include "coord/image/cordon.h"
 #include "coord/image/demotion.h"
-#include "coord/image/level.h"
+#include "coord/image/level_history.h"
 #include "coord/image/min_isr.h"
 #include "coord/image/move_end.h"
 #include "coord/metadata/elect.h"

@@ -1,7 +1,7 @@
 /* Share-partitions: their beginning, reset and deletion. Below LEVEL_SHARE_GROUPS there are
  * none. */
 #include "coord/image/image_shares.h"
-#include "coord/image/level.h"
+#include "coord/image/level_history.h"
 #include "coord/image/topic_name.h"
 #include "coord/metadata/metadata_internal.h"
 

@@ -1,7 +1,7 @@
 /* The heads of tiered partitions. Only a partition's leader changes its head, so a replaced leader
  * can leave nothing but garbage in the store. */
 #include "coord/image/image_tier.h"
-#include "coord/image/level.h"
+#include "coord/image/level_history.h"
 #include "coord/metadata/metadata_internal.h"
 #include "proto/base/mutant.h"
 

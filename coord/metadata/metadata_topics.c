@@ -1,7 +1,7 @@
 /* Topics: creation, more partitions, deletion. */
 #include "coord/image/cordon.h"
 #include "coord/image/image_deleted.h"
-#include "coord/image/level.h"
+#include "coord/image/level_history.h"
 #include "coord/image/topic_config.h"
 #include "coord/image/topic_config_set.h"
 #include "coord/image/topic_rules.h"
@@ -256,7 +256,7 @@ static void delete_topic_offsets(struct apply *a, struct uuid id, struct slice n
                                      .topic_id = image_keeps_topic(a->m->img, id) ? id : UUID_ZERO,
                                      .key = SLICE_NULL,
                                      .topic = name,
-                                     .number = level_of(a->m->img) >= LEVEL_OFFSETS_OF_TOPICS});
+                                     .number = 1});
 }
 
 enum error_code metadata_check_delete_topic(const struct image *img,

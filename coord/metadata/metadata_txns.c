@@ -5,7 +5,7 @@
  */
 #include <stdlib.h>
 
-#include "coord/image/level.h"
+#include "coord/image/level_history.h"
 #include "coord/image/topic_rules.h"
 #include "coord/metadata/marker_epochs.h"
 #include "coord/metadata/metadata_internal.h"
@@ -112,7 +112,6 @@ enum error_code apply_init_txn_producer(struct apply *a, const struct init_txn_p
                           .producer_id = c->producer_id,
                           .epoch = c->epoch,
                           .now_ms = c->now_ms,
-                          .fences = level_of(a->m->img) >= LEVEL_TXN_ATTEMPTS,
                           .spares = level_of(a->m->img) >= LEVEL_OWN_ABORTS};
     struct txn_answer out = {0};
     int64_t producer_id = t->producer_id;

@@ -4,7 +4,6 @@
 #include "coord/image/cordon.h"
 #include "coord/image/demotion.h"
 #include "coord/image/image_internal.h"
-#include "coord/image/level.h"
 #include "proto/base/vec.h"
 
 struct candidate {
@@ -26,7 +25,7 @@ struct placement {
 
 bool placement_allows(const struct image *img, int32_t node_id)
 {
-    return level_of(img) < LEVEL_CORDONS || !cordon_is_whole(img, node_id);
+    return !cordon_is_whole(img, node_id);
 }
 
 void placement_brokers(const struct image *img, struct spread_brokers *out)

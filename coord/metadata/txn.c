@@ -303,7 +303,7 @@ void txn_init_producer(struct txn *t, const struct txn_init *in, struct txn_ids 
         refuse_txn(out, ERR_CONCURRENT_TRANSACTIONS);
         return;
     }
-    if (t->state == TXN_ONGOING && in->fences && in->producer_id >= 0 && !is_present(t, in, ids)) {
+    if (t->state == TXN_ONGOING && in->producer_id >= 0 && !is_present(t, in, ids)) {
         refuse_txn(out, ERR_PRODUCER_FENCED);
         return;
     }

@@ -108,7 +108,6 @@ struct txn_init {
     int64_t producer_id; /* the id that the client has, -1: none */
     int16_t epoch;
     int64_t now_ms;
-    bool fences; /* from LEVEL_TXN_ATTEMPTS on: a former producer cannot end the transaction */
     bool spares; /* from LEVEL_OWN_ABORTS on: a producer's own abort does not fence it */
 };
 /* Answers an InitProducerId. Errors: ERR_CONCURRENT_TRANSACTIONS, ERR_PRODUCER_FENCED. */

@@ -612,7 +612,7 @@ static int folder_open(struct quorum *q)
     if (err == 0)
         database_limit(q->database, q->options.metadata_bytes_max > 0
                                         ? q->options.metadata_bytes_max
-                                        : DATABASE_BYTES_MAX_BEFORE);
+                                        : DATABASE_BYTES_MAX);
     return err;
 }
 

@@ -28,10 +28,6 @@ static void publish(struct quorum *q)
         return;
     }
     level_require_known(img);
-    if (q->options.metadata_bytes_max <= 0)
-        database_limit(q->database, level_of(img) >= LEVEL_LARGE_METADATA
-                                        ? DATABASE_BYTES_MAX
-                                        : DATABASE_BYTES_MAX_BEFORE);
     image_cell_set(q->cell, image_ref(img));
     if (!slice_is_null(img->cluster_id))
         quorum_set_cluster_id(q, img->cluster_id);

@@ -303,9 +303,9 @@ void quorum_forwarded(struct quorum *q, int64_t sequence, enum error_code err, i
 
 /* Below the floor, a node changes only what leads there: brokers, and settings such as the level.
  * Its other commands may have fields that older nodes refuse. */
-static bool leads_to_floor(struct slice command)
+static bool leads_to_floor(enum command_kind kind)
 {
-    switch (command.data[0]) {
+    switch (kind) {
     case COMMAND_REGISTER_BROKER:
     case COMMAND_FENCE_BROKER:
     case COMMAND_FENCE_BROKERS:
@@ -322,9 +322,9 @@ static bool leads_to_floor(struct slice command)
 static bool level_allows(const struct image *img, struct slice command)
 {
     if (img == nullptr)
-        return command_level(command) <= LEVEL_FIRST;
+        return command_level(command) == LEVEL_FIRST;
     return command_level(command) <= level_of(img) &&
-           (!level_is_below_floor(img) || leads_to_floor(command));
+           (!level_is_below_floor(img) || leads_to_floor(command.data[0]));
 }
 
 /* Refuses a command that other nodes may not know yet. */

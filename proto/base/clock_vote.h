@@ -8,8 +8,7 @@ constexpr int CLOCK_FAR_MS = 60 * 1000; /* clocks that differ by more do not agr
 
 struct clock_vote {
     /* How many clocks agree on `wall_ms`. 0: there is no majority, and `wall_ms` is the time that
-     * differs most from the broker's. -1: the controller runs older software, which compares no
-     * clocks. */
+     * differs most from the broker's. -1: not told. */
     int32_t clocks;
     int64_t wall_ms;
 };

@@ -162,11 +162,6 @@ int64_t redrive_turn_new(void)
     return number | 1;
 }
 
-int16_t redrive_turn_error(const struct redrive_shares_response *out)
-{
-    return out->error_code == ERR_UNKNOWN_TOPIC_ID ? ERR_NONE : out->error_code;
-}
-
 struct slice redrive_error_text(int16_t err)
 {
     if (err == ERR_OPERATION_NOT_ATTEMPTED)

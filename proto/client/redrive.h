@@ -53,8 +53,6 @@ bool redrive_letter_is_in(const struct redrive_letter *l, struct uuid topic_id,
 
 /* A number for RedriveShares' `turn`. */
 int64_t redrive_turn_new(void);
-/* What the answer to a request for a turn means. An older broker has no turns. */
-int16_t redrive_turn_error(const struct redrive_shares_response *out);
 /* A sentence for people about an error of a redrive; null: there is none. */
 struct slice redrive_error_text(int16_t err);
 

@@ -6,7 +6,7 @@
  *   value  kind, state epoch, ticket, after, number, stamp, update*
  *   update start offset, count, range*
  *   range  first offset, end offset, deliveries, state, cause, whether a due time follows;
- *          an acquired one (from LEVEL_STORED_LOCKS on) ends with its holder
+ *          an acquired one ends with its holder
  *
  * Numbers are big-endian. The format is stored and never changes; a new one needs a new kind.
  */

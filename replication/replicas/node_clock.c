@@ -10,9 +10,9 @@ constexpr int64_t WALL_MS_MAX =
 
 void node_clock_hear(struct node_clock *c, struct clock_vote vote, int64_t now_ms, int64_t wall_ms)
 {
-    if (vote.clocks < 0 || MUTANT(MUTANT_OWN_CLOCK_DECIDES))
+    if (MUTANT(MUTANT_OWN_CLOCK_DECIDES))
         vote = (struct clock_vote){1, wall_ms};
-    if (vote.wall_ms < 0 || vote.wall_ms > WALL_MS_MAX)
+    if (vote.clocks < 0 || vote.wall_ms < 0 || vote.wall_ms > WALL_MS_MAX)
         return;
     if (vote.clocks == 0) {
         c->other_ahead_ms = vote.wall_ms > 0 ? vote.wall_ms - now_ms : 0;

@@ -52,11 +52,10 @@ struct tier_options {
     struct age age;
     int64_t object_bytes, chunk_bytes;
     int64_t upload_ms, retention_check_ms, delete_delay_ms, sweep_ms;
-    int fanout;       /* TIER_FANOUT, except in tests */
-    int uploads_max;  /* objects of one job, up to TIER_UPLOADS_MAX */
-    int64_t point;    /* changes with each restore point; -1: none are written */
-    bool may_read;    /* the store is known to be the cluster's, even if it is not written to */
-    bool may_replace; /* all brokers understand a head in which a lost object was replaced */
+    int fanout;      /* TIER_FANOUT, except in tests */
+    int uploads_max; /* objects of one job, up to TIER_UPLOADS_MAX */
+    int64_t point;   /* changes with each restore point; -1: none are written */
+    bool may_read;   /* the store is known to be the cluster's, even if it is not written to */
     bool reads_footers_only; /* remote.storage.read.back.all=false */
     struct tier_cleaner cleaner;
 };

@@ -121,7 +121,7 @@ int upload_again(struct job *job, const struct tier_entry *lost)
     else if (err == 0)
         err = -ENODATA;
     bool stays_lost = err == -ENODATA || err == -EACCES || err == -EBADMSG; /* not overwritten */
-    if (made && stays_lost && leads && job->options->may_replace)
+    if (made && stays_lost && leads)
         err = replace(job, &o, lost);
     if (err == 0)
         LOG_INFO("uploaded records again", "topic=" SLICE_FMT " partition=%d offset=%lld end=%lld",

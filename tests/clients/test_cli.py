@@ -87,7 +87,7 @@ def test_the_status_has_every_broker(bootstrap, topic):
 
 def test_only_millrace_has_events(cli, kind, topic):
     if kind == "kafka":
-        assert "it is not Millrace" in cli("events", status=REFUSED)
+        assert "is not Millrace" in cli("events", status=REFUSED)
     else:
         assert b"it was created" in cli("events", "--topic", topic)
 

@@ -84,7 +84,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct metadata *m = metadata_new();
     struct slice rest = slice_of(data, size), line;
     struct buffer form = {0};
-    struct form_cluster c = {SLICE("cluster"), .level = LEVEL_SCHEMA_DETAILS - (size % 4 == 0)};
+    struct form_cluster c = {SLICE("cluster"), .level = LEVEL_NOW};
     command_apply(m, 1, command_encode_form_cluster(&form, &c));
     buffer_deinit(&form);
     for (int64_t index = 2; slice_next(&rest, '\n', &line); index++)

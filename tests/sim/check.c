@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "coord/image/best_log.h"
+#include "coord/image/level_history.h"
 #include "coord/image/topic_config.h"
 #include "proto/records.h"
 #include "tests/sim/sim.h"

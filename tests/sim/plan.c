@@ -101,7 +101,7 @@ void plan_draw(struct plan *p, uint64_t seed, bool txns)
     p->lag_ms = MAX(p->lag_ms, 3 * p->flush_ms);
     plan_draw_fetching(p, seed);
     p->txns = txns;
-    p->batches_overlap = txns && seed % 8 == 7; /* the others are like a cluster below that level */
+    p->batches_overlap = txns && seed % 8 == 7; /* in the others, one batch is out at a time */
     p->partitions = percent(&r, txns ? 20 : 60) ? 1 : between(&r, 2, PARTITIONS_MAX);
     p->txn_timeout_ms = between(&r, 300, 1500);
     settle(p);

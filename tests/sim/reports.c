@@ -55,8 +55,8 @@ static bool replica_tell(struct sim *s, struct replica *r)
     const struct image_partition *p = wired_partition(node, r->index);
     if (p == nullptr || !ids_contain(p->replicas, p->replicas_count, r->node))
         return false;
-    enum offline_news news = offline_news(node->wired, p, r->node, !r->offline);
-    if (news == OFFLINE_KNOWN && !offline_wants_report(node->wired, p, r->node, !r->offline))
+    enum offline_news news = offline_news(p, r->node, !r->offline);
+    if (news == OFFLINE_KNOWN && !offline_wants_report(p, r->node, !r->offline))
         return false;
     bool closing = r->offline && r->partition != nullptr;
     bool told =

@@ -76,7 +76,7 @@ struct sim;
 /* The parameters of a seed; see plan.c. */
 enum fetching {
     FETCH_STREAMS,  /* the real fetcher and sender, as in every cluster of today (sessions.h) */
-    FETCH_SESSIONS, /* the real fetcher, as below LEVEL_STREAMS */
+    FETCH_SESSIONS, /* the real fetcher, without a stream */
     FETCH_SINGLY,   /* one request for each partition, as from an old follower (fetch.c) */
 };
 

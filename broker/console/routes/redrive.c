@@ -105,7 +105,8 @@ static void turn_ask(struct call *c, struct slice group, int64_t turn, bool ends
     enum error_code before = c->error;
     c->error = ends ? ERR_NONE : before; /* a call that has failed asks nobody */
     ask_all(c, API_REDRIVE_SHARES, &ask, 1, ASK_WAIT_MS);
-    int16_t err = ask.out != nullptr ? redrive_turn_error(ask.out) : (int16_t)ask.err;
+    int16_t err = ask.out != nullptr ? ((const struct redrive_shares_response *)ask.out)->error_code
+                                     : (int16_t)ask.err;
     if (ends)
         c->error = before;
     else

@@ -257,7 +257,7 @@ static void voter_answer(struct controller_host *h, const struct broker_hello_re
     } else {
         trouble_reports_answer(h->parts.troubles, h->parts.config, in, arena, out);
         out->leader_id = (int32_t)config_number(h->parts.config, CONFIG_NODE_ID);
-        out->term = level_of(img) >= LEVEL_DEMOTIONS ? atomic_load(&h->term) : -1;
+        out->term = level_is_below_floor(img) ? -1 : atomic_load(&h->term);
     }
     image_unref(img);
 }

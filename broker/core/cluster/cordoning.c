@@ -7,7 +7,6 @@
 #include "broker/core/cluster/folders.h"
 #include "coord/image/cordon.h"
 #include "coord/image/image_resources.h"
-#include "coord/image/level.h"
 #include "coord/metadata/command.h"
 
 constexpr int COMMAND_MS = 5000;
@@ -103,7 +102,7 @@ void cordoning_apply(struct cordoning *c, const struct image *img, bool complete
     struct buffer folders = {0}, file = {0}, ids = {0};
     folders_list(c, &folders);
     file_list(c, &file);
-    if (complete && level_of(img) >= LEVEL_LOGS_COMPARED && !replicas_any_dir_failed(c->replicas))
+    if (complete && !replicas_any_dir_failed(c->replicas))
         ids_list(c, &ids);
     struct slice in_force = image_broker_config(img, node_id, CORDONED_LOG_DIRS);
     if (slice_is_null(in_force))

@@ -126,7 +126,7 @@ void failures_look(struct failures *f, const struct image *img, const struct ima
 {
     int64_t now_ms = clock_monotonic_ms();
     bool works = replicas_works(f->parts.replicas, topic->id, index);
-    enum offline_news news = offline_news(img, &topic->partitions[index], f->parts.node_id, works);
+    enum offline_news news = offline_news(&topic->partitions[index], f->parts.node_id, works);
     if (news == OFFLINE_KNOWN)
         return;
     struct replica_reports *reports = reports_get(f, (struct key){topic->id, index});

@@ -5,7 +5,6 @@
 #include <stdlib.h>
 
 #include "broker/core/config/node_settings.h"
-#include "coord/image/level.h"
 #include "proto/base/clock.h"
 #include "proto/base/ids.h"
 #include "proto/base/logging.h"
@@ -382,7 +381,7 @@ static void news_run(void *arg)
         if (leader != nullptr)
             peers_connect(p->fetchers->parts.peers, p->thread, leader, "millrace-fetcher",
                           &p->client);
-        if (leader != nullptr && level_of(news.img) >= LEVEL_STREAMS)
+        if (leader != nullptr)
             fetcher_stream(p->fetcher);
         FOR_EACH (note, news.notes.items, news.notes.count) {
             note->tell(p->fetcher, &note->key);

@@ -21,6 +21,6 @@ void health_reports_send(struct health_reports *h, struct arena *arena,
 /* Returns whether the controller waits for the next hello. */
 bool health_reports_take(struct health_reports *h, const struct broker_hello_response *r) ON(NET);
 
-/* On the controller. Below LEVEL_DEMOTIONS, the hello may have none of it. */
+/* On the controller. */
 struct health_report health_reports_read(const struct broker_hello_request *in,
                                          int64_t committed_index, struct arena *arena);

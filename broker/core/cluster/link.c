@@ -132,13 +132,11 @@ static void outcome_note(struct link *l, int err, const struct broker_hello_resp
 {
     thread_assert(&NET);
     struct troubles *t = l->parts.self->troubles;
-    /* A drained broker is refused, and so is a node that only votes by an older controller. */
-    int expected =
-        l->parts.listeners_count > 0 ? ERR_BROKER_ID_NOT_REGISTERED : ERR_INCONSISTENT_CLUSTER_ID;
+    bool drained = err == 0 && r->error_code == ERR_BROKER_ID_NOT_REGISTERED;
     if (err != 0)
         troubles_note(t, TROUBLE_HELLO, l->controller_id, l->address,
                       client_error_text(l->hello_client, err));
-    else if (r->error_code != ERR_NONE && r->error_code != expected)
+    else if (r->error_code != ERR_NONE && !drained)
         troubles_note(t, TROUBLE_HELLO, l->controller_id, l->address, error_name(r->error_code));
     else
         troubles_clear(t, TROUBLE_HELLO, l->controller_id, l->address);

@@ -23,7 +23,7 @@ struct link_parts {
     struct replica_throttle *throttle;
     struct wiring *wiring;
     struct controller_host *controller; /* for the time when this node is the controller */
-    const struct peers *peers;
+    struct peers *peers;
     void (*disconnect)(void *arg); /* ends the connections of clients */
     void *arg;
     struct net *net;

@@ -101,7 +101,7 @@ static bool describe(const struct log_reports *r, const struct image *img, struc
     const struct image_topic *topic = image_find_topic_by_id(img, key.topic_id);
     const struct image_partition *p = image_find_partition(topic, key.index);
     bool works = replicas_works(r->parts.replicas, key.topic_id, key.index);
-    if (p == nullptr || !offline_wants_report(img, p, r->parts.node_id, works))
+    if (p == nullptr || !offline_wants_report(p, r->parts.node_id, works))
         return false;
     *out = (struct command_log){
         .topic_id = key.topic_id, .partition = key.index, .leader_epoch = p->leader_epoch};

@@ -2,7 +2,7 @@
 #include "broker/core/cluster/mirroring.h"
 
 #include "coord/image/image_mirrors.h"
-#include "coord/image/level.h"
+#include "coord/image/level_history.h"
 
 static enum partition_writers writers_of(const struct image_topic *topic)
 {

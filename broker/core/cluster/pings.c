@@ -6,7 +6,6 @@
 #include <stdlib.h>
 
 #include "coord/controller/health.h"
-#include "coord/image/level.h"
 #include "proto/base/clock.h"
 
 constexpr int UNUSED_MS = 10000; /* without a topic, no write waits for a link */
@@ -115,13 +114,13 @@ static void ping(struct pings *p, const struct image *img, const struct image_br
     in.client_software_version = SLICE("ping");
     in.cluster_id = img->cluster_id;
     in.node_id = b->node_id;
-    int16_t version = b->level >= LEVEL_DEMOTIONS ? VERSION_WITH_TARGET : 0;
     peer->under_way = true;
     peer->sent_ms = p->sent_ms;
     peer->resent = client_retransmissions(peer->client);
     peer->unanswered_ms = MIN(peer->unanswered_ms, p->sent_ms);
     client_log_nothing(peer->client);
-    client_send(peer->client, API_API_VERSIONS, version, &in, p->parts.stall_ms, answered, peer);
+    client_send(peer->client, API_API_VERSIONS, VERSION_WITH_TARGET, &in, p->parts.stall_ms,
+                answered, peer);
 }
 
 /* A peer that is only fenced keeps its losses, which may be the cause. */

@@ -173,7 +173,7 @@ static void told(void *arg, int err, const void *response)
     if (error != nullptr) {
         snprintf(node.error, sizeof(node.error), "%s", error);
     } else {
-        node.answer = r->tried_by >= 0 ? REACH_TRIED : REACH_OLDER;
+        node.answer = REACH_TRIED;
         rows_take(found, call->node_id, r);
     }
     vec_push(&found->nodes, node);

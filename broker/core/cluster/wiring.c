@@ -95,7 +95,7 @@ struct failure {
 };
 
 static void state_of(const struct image *img, const struct image_partition *p, int32_t self,
-                     bool by_logs, struct partition_state *out)
+                     struct partition_state *out)
 {
     *out = (struct partition_state){.leader = p->leader,
                                     .leader_epoch = p->leader_epoch,
@@ -115,7 +115,7 @@ static void state_of(const struct image *img, const struct image_partition *p, i
     out->tier.restored = image_tier_generation(img) > 0 && !image_tier_is_read_only(img);
     out->successor =
         (struct partition_successor){p->successor >= 0, image_leader_moves_away(p), p->successor};
-    out->sure = by_logs && partition_is_sure_of(p, self);
+    out->sure = partition_is_sure_of(p, self);
     for (int i = 0; i < out->replicas_count; i++)
         out->replicas[i] = p->replicas[i];
     for (int i = 0; i < out->isr_count; i++)
@@ -157,7 +157,6 @@ static void topic_apply(struct wiring *w, const struct image *img, const struct 
     int32_t self = w->parts.self->id;
     struct replicas *replicas = w->parts.replicas;
     struct partition_config config = w->defaults;
-    bool by_logs = level_of(img) >= LEVEL_LOGS_COMPARED;
     bool undeleted = image_find_undeleted(img, topic->id) != nullptr;
     int64_t wall_ms = topic->mirror != nullptr || undeleted ? self_wall_ms(w->parts.self) : 0;
     if (topic->configs_count > 0)
@@ -176,7 +175,7 @@ static void topic_apply(struct wiring *w, const struct image *img, const struct 
         if (atomic_load(&w->stopping))
             continue; /* the next start creates what is missing */
         struct partition_state state;
-        state_of(img, p, self, by_logs, &state);
+        state_of(img, p, self, &state);
         struct handover_key key = {topic->id, i};
         if (state.successor.named && map_find(&w->put_off, MAP_KEY(key)) != nullptr)
             state.successor = (struct partition_successor){.node_id = -1};
@@ -203,7 +202,7 @@ static void topic_apply(struct wiring *w, const struct image *img, const struct 
         if ((err != ERR_NONE && !passes_soon(w, err)) ||
             ids_contain(p->offline, p->offline_count, self))
             failures_look(w->failures, img, topic, i);
-        if (p->leader < 0 && by_logs && partition_find_report(p, self) == nullptr)
+        if (p->leader < 0 && partition_find_report(p, self) == nullptr)
             log_reports_note(w->log_reports, topic->id, i);
     }
 }

@@ -41,8 +41,9 @@ void wiring_await(struct wiring *w, int64_t index, void (*reached)(void *arg), v
 /* Returns a reference to the image whose roles are taken over, or NULL before the first one.
  * Metadata answers use it, so that they report only what this node has applied. Any thread. */
 struct image *wiring_image(struct wiring *w);
-/* Returns true if the image has the registration of this process. An older image, which is seen
- * while the log is replayed, may not have all topics yet. Any thread. */
+/* Returns true if the image has the registration of this process, and is not below the floor
+ * (level.h). An older image, which is seen while the log is replayed, may not have all topics yet.
+ * Any thread. */
 bool wiring_is_complete(const struct wiring *w, const struct image *img);
 /* Returns the index of the image whose roles are taken over, -1 before the first one. Any
  * thread. */

@@ -10,14 +10,14 @@
  * LEVEL_FEATURE. A feature that Millrace does not have yet has only level 0. It is shown, but
  * cannot be enabled. */
 const struct feature features[] = {
-    {"eligible.leader.replicas.version", 1, 1, 1, LEVEL_FIRST}, /* always enabled */
-    {"group.version", 0, 1, 1, LEVEL_FIRST},
-    {"metadata.version", 7, 33, 33, LEVEL_FIRST}, /* 3.3-IV3 to 4.4-IV2 */
-    {LEVEL_FEATURE, LEVEL_FIRST, LEVEL_NOW, LEVEL_FIRST, LEVEL_FIRST},
-    {"kraft.version", 0, 0, 0, LEVEL_FIRST},        /* voters are not changed by hand */
-    {"share.version", 0, 2, 2, LEVEL_SHARE_GROUPS}, /* 2: dead letters */
-    {"streams.version", 0, 1, 1, LEVEL_SHARE_GROUPS},
-    {"transaction.version", 0, 2, 2, LEVEL_FIRST},
+    {"eligible.leader.replicas.version", 1, 1, 1}, /* always enabled */
+    {"group.version", 0, 1, 1},
+    {"metadata.version", 7, 33, 33}, /* 3.3-IV3 to 4.4-IV2 */
+    {LEVEL_FEATURE, LEVEL_FIRST, LEVEL_NOW, LEVEL_FIRST},
+    {"kraft.version", 0, 0, 0}, /* voters are not changed by hand */
+    {"share.version", 0, 2, 2}, /* 2: dead letters */
+    {"streams.version", 0, 1, 1},
+    {"transaction.version", 0, 2, 2},
 };
 const int features_count = (int)ARRAY_COUNT(features);
 
@@ -33,8 +33,6 @@ int16_t feature_level(const struct image *img, const struct feature *f)
 {
     struct slice set = SLICE_NULL;
     char text[8] = "";
-    if (f->level > LEVEL_FIRST && (img == nullptr || level_of(img) < f->level))
-        return 0;
     if (img != nullptr)
         set = image_resource_config(img, RESOURCE_FEATURE, FEATURES_RESOURCE,
                                     slice_from_text(f->name));

@@ -11,7 +11,6 @@ struct feature {
     int16_t min;
     int16_t max;
     int16_t initial; /* the level of a new cluster */
-    int level;       /* the feature is disabled while the metadata is below this level (level.h) */
 };
 
 extern const struct feature features[];

@@ -9,7 +9,6 @@
 #include "coord/image/image_mirrors.h"
 #include "coord/image/image_resources.h"
 #include "coord/image/image_tier.h"
-#include "coord/image/level.h"
 #include "coord/image/topic_config.h"
 #include "coord/image/topic_rules.h"
 #include "proto/frame.h"
@@ -147,9 +146,9 @@ static bool has_objects(const struct image_topic *topic)
 }
 
 /* partition_mirror_lasting() says how far a mirror's copy uploads. */
-static bool uploads(const struct image *img, const struct image_topic *topic)
+static bool uploads(const struct image_topic *topic)
 {
-    return (topic_is_mirrored(topic) && level_of(img) >= LEVEL_TIER_HOLDS) ||
+    return topic_is_mirrored(topic) ||
            topic_allows(topic_kind_of(topic), TOPIC_UPLOAD, nullptr) == ERR_NONE;
 }
 
@@ -164,7 +163,7 @@ static void tier_settings(const struct config *c, const struct image *img,
     int64_t lag_ms = NUMBER("remote.copy.lag.ms", TIER_LAG_MS);
     int64_t lag_bytes = NUMBER("remote.copy.lag.bytes", TIER_LAG_BYTES);
     bool asked = img != nullptr && topic != nullptr && image_topic_is_tiered(img, topic);
-    bool may_upload = asked && uploads(img, topic);
+    bool may_upload = asked && uploads(topic);
     tier->enabled = may_upload || (asked && has_objects(topic));
     tier->copy_disabled =
         !may_upload ||

@@ -318,7 +318,7 @@ static void submit_group(struct groups *gs, struct group_slot *slot, struct slic
     struct buffer command = {0};
     g->since_ms = self_stamp_ms(gs->parts.self);
     struct put_group to = {.slot = slot->number, .slot_epoch = slot->epoch, .group = id};
-    group_encode(gs, g, to, &command);
+    group_encode(g, to, &command);
     quorum_submit(gs->parts.quorum, &command, WRITE_MS, write_done, w);
 }
 

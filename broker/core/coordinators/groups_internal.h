@@ -124,8 +124,7 @@ struct hosted_group *group_new(struct groups *gs);
  * one. */
 bool group_decode(struct groups *gs, struct slice id, struct slice blob, struct hosted_group *g);
 /* Encodes the command that writes the group. `to` says where, and has no value yet. */
-void group_encode(struct groups *gs, struct hosted_group *g, struct put_group to,
-                  struct buffer *command);
+void group_encode(struct hosted_group *g, struct put_group to, struct buffer *command);
 /* Turns a classic group without members into one of the consumer protocol. */
 void group_turn_consumer(struct groups *gs, struct slice id, struct hosted_group *g,
                          const struct image *img);

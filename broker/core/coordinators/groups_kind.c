@@ -11,7 +11,6 @@
 #include "broker/core/config/config_groups.h"
 #include "broker/core/coordinators/group_kind.h"
 #include "coord/image/image_access.h"
-#include "coord/image/level.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 
@@ -250,27 +249,23 @@ int groups_stored_members(struct groups *gs, struct slice id)
     return count;
 }
 
-static bool parts_encode(struct groups *gs, struct hosted_group *g, struct put_group to,
-                         struct buffer *command)
+static bool parts_encode(struct hosted_group *g, struct put_group to, struct buffer *command)
 {
-    struct image *img = quorum_image(gs->parts.quorum);
-    int32_t members_min = level_of(img) >= LEVEL_GROUP_PARTS ? PARTS_MEMBERS_MIN : INT32_MAX;
-    image_unref(img);
     struct put_group_parts c = {.slot = to.slot, .slot_epoch = to.slot_epoch, .group = to.group};
     struct arena arena;
     arena_init(&arena, 0);
-    bool in_parts = group_consumer_encode_parts(g->consumer, g->since_ms, members_min, &arena, &c);
+    bool in_parts =
+        group_consumer_encode_parts(g->consumer, g->since_ms, PARTS_MEMBERS_MIN, &arena, &c);
     if (in_parts)
         command_encode_put_group_parts(command, &c);
     arena_deinit(&arena);
     return in_parts;
 }
 
-void group_encode(struct groups *gs, struct hosted_group *g, struct put_group to,
-                  struct buffer *command)
+void group_encode(struct hosted_group *g, struct put_group to, struct buffer *command)
 {
     struct buffer blob = {0};
-    if (g->consumer != nullptr && parts_encode(gs, g, to, command))
+    if (g->consumer != nullptr && parts_encode(g, to, command))
         return;
     if (g->kind != nullptr)
         g->kind->encode(g->state, g->since_ms, &blob);

@@ -2,7 +2,6 @@
 #include "broker/core/coordinators/offsets_asked.h"
 
 #include "broker/core/requests/access.h"
-#include "coord/image/level.h"
 #include "coord/quorum/quorum.h"
 
 struct offsets_asked *offsets_asked_new(struct request *req, size_t count,
@@ -51,9 +50,7 @@ static enum error_code check(const struct offsets_asked *all, const struct image
         return ERR_UNKNOWN_TOPIC_OR_PARTITION;
     if (characters(o->metadata) > all->rules.metadata_max)
         return ERR_OFFSET_METADATA_TOO_LARGE;
-    /* kafkajs commits -2 for "from the beginning". Older software refuses that. */
-    bool taken = o->offset >= 0 || level_of(all->image) >= LEVEL_NEWEST_OFFSETS;
-    return !taken ? ERR_INVALID_REQUEST : ERR_NONE;
+    return ERR_NONE; /* any offset: kafkajs commits -2 for "from the beginning" */
 }
 
 void offsets_asked_add(struct offsets_asked *all, const struct image_topic *topic,

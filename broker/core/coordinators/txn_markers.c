@@ -6,7 +6,6 @@
 
 #include "broker/core/cluster/peers.h"
 #include "broker/core/requests/request.h"
-#include "coord/image/level.h"
 #include "coord/image/topic_rules.h"
 #include "coord/metadata/command.h"
 #include "coord/metadata/marker_epochs.h"
@@ -192,12 +191,11 @@ static void complete(struct txn_markers *ms, const struct image *img, struct end
 {
     if (deposed(img, e))
         return;
-    bool named = level_of(img) >= LEVEL_TXN_ATTEMPTS;
     struct complete_txn command = {
         .producer = {e->txn->id, e->txn->producer_id, e->txn->epoch},
         .now_ms = self_stamp_ms(ms->parts.self),
-        .start_ms = named ? e->txn->start_ms : 0,
-        .slot_epoch = named ? e->slot_epoch : 0,
+        .start_ms = e->txn->start_ms,
+        .slot_epoch = e->slot_epoch,
     };
     quorum_submit(ms->parts.quorum, COMMAND(complete_txn, &command), COMPLETE_MS, completed,
                   completion_new(ms, e));
@@ -327,8 +325,7 @@ static struct leader *leader_get(struct txn_markers *ms, int32_t node_id)
     return l;
 }
 
-static void marker_fill(const struct txn_markers *ms, const struct image *img,
-                        const struct ending *e, struct arena *arena,
+static void marker_fill(const struct txn_markers *ms, const struct ending *e, struct arena *arena,
                         struct write_txn_markers_marker *out)
 {
     const struct txn *t = e->txn;
@@ -336,12 +333,10 @@ static void marker_fill(const struct txn_markers *ms, const struct image *img,
     out->producer_id = t->producer_id;
     out->producer_epoch = marker.epoch;
     out->transaction_result = t->state == TXN_PREPARE_COMMIT || MUTANT(MUTANT_MARKERS_ALL_COMMIT);
-    out->coordinator_epoch = level_of(img) < LEVEL_TXN_ATTEMPTS
-                                 ? e->slot_epoch
-                                 : marker_epoch(&ms->epochs, image_slot_of(t->id), e->slot_epoch);
+    out->coordinator_epoch = marker_epoch(&ms->epochs, image_slot_of(t->id), e->slot_epoch);
     out->transaction_version = marker.version;
     /* In version 1, nothing else tells a restore to which transaction a marker belongs. */
-    out->txn_start_ms = marker.version < 2 && level_of(img) >= LEVEL_TXN_STARTS ? t->start_ms : -1;
+    out->txn_start_ms = marker.version < 2 ? t->start_ms : -1;
     out->topics = arena_need(arena, sizeof(*out->topics));
 }
 
@@ -357,7 +352,7 @@ static void request_fill(const struct call *call, const struct image *img, struc
         const struct marker_ref *ref = &call->refs.items[i];
         const struct txn_partition *at = &ref->e->markers.items[ref->marker].at;
         if (i == 0 || ref[-1].e != ref->e) {
-            marker_fill(call->leader->ms, img, ref->e, arena, &in->markers[in->markers_count]);
+            marker_fill(call->leader->ms, ref->e, arena, &in->markers[in->markers_count]);
             in->markers[in->markers_count++].topics = &topics[i];
         }
         const struct image_topic *topic = image_find_topic_by_id(img, at->topic_id);

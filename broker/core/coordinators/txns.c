@@ -4,7 +4,6 @@
 #include <stdlib.h>
 
 #include "broker/core/coordinators/txn_markers.h"
-#include "coord/image/level.h"
 #include "coord/metadata/command.h"
 #include "coord/metadata/txn.h"
 #include "coord/metadata/txn_ages.h"
@@ -108,8 +107,7 @@ enum error_code txns_check_late(struct txns *ts, struct request *req,
 
 int64_t txns_slot_epoch(const struct request *req, struct slice id)
 {
-    bool named = level_of(req->image) >= LEVEL_TXN_SLOTS;
-    return named ? req->image->slots[image_slot_of(id)].epoch : 0;
+    return req->image->slots[image_slot_of(id)].epoch;
 }
 
 int16_t txns_error(enum error_code err, bool fencing_known)

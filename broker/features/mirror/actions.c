@@ -14,7 +14,6 @@
 #include "broker/features/mirror/task/progress.h"
 #include "coord/compare/compare.h"
 #include "coord/image/image_tier.h"
-#include "coord/image/level.h"
 #include "coord/image/topic_name.h"
 #include "proto/text/names.h"
 
@@ -83,8 +82,7 @@ static const char *setting_wrong(const struct alter_mirror_setting *s, bool is_n
     return "left out: it is unknown";
 }
 
-/* A list is stored in the form that older nodes read, so several patterns become one. A group's
- * name may have commas and blanks, so there the whole text counts, too. */
+/* A list is stored as one pattern. A group's name may have commas and blanks, so there the whole text counts, too. */
 static struct slice setting_stored(struct arena *arena, const struct alter_mirror_setting *s)
 {
     bool groups = slice_equals_text(s->name, MIRROR_GROUPS);
@@ -380,12 +378,6 @@ static bool back(struct action *a)
         return false;
     if (slice_equals_text(step, "back"))
         return way_back_begin(a->task, a->topics, a->count);
-    int32_t count = 0;
-    FOR_EACH (topic, a->topics, a->count) /* older nodes seal no tiered topic */
-        if (level_of(a->task->img) >= LEVEL_TIER_HOLDS ||
-            !image_topic_is_tiered(a->task->img, *topic))
-            a->topics[count++] = *topic;
-    a->count = count;
     if (slice_equals_text(step, "back-seal"))
         return way_back_seal(a->task, a->topics, a->count, &a->out->transactions);
     if (slice_equals_text(step, "back-undo"))
@@ -553,8 +545,6 @@ static enum error_code run(struct action *a)
     if (i == ARRAY_COUNT(ACTIONS)) {
         task_problem(task, "This broker does not know the action " SLICE_FMT ".",
                      SLICE_ARG(in->action));
-    } else if (level_of(task->img) < LEVEL_MIRRORS) {
-        task_problem(task, "Mirrors need a finished upgrade: millrace cluster upgrade.");
     } else if (!topic_name_valid(in->mirror) || in->mirror.size > MIRROR_NAME_MAX) {
         task_problem(task, "A mirror's name has 1 to %d letters, digits, '.', '_' and '-'.",
                      MIRROR_NAME_MAX);

@@ -2,7 +2,6 @@
 #include "broker/features/offsets_topic/topic.h"
 
 #include "coord/controller/own_topics.h"
-#include "coord/image/level.h"
 #include "proto/base/utf8.h"
 
 constexpr int REPLACEMENT = 0xfffd;
@@ -13,9 +12,9 @@ static const char *const SETTINGS[][2] = {{"cleanup.policy", "compact"},
                                           {"segment.bytes", "104857600"},
                                           {"unclean.leader.election.enable", "true"}};
 
-bool offsets_topic_is_meant(const struct image *img, struct slice name)
+bool offsets_topic_is_meant(struct slice name)
 {
-    return slice_compare(name, OFFSETS_TOPIC) == 0 && level_of(img) >= LEVEL_OFFSETS_TOPIC;
+    return slice_compare(name, OFFSETS_TOPIC) == 0;
 }
 
 void offsets_topic_prepare(struct create_topic *c, struct arena *arena)

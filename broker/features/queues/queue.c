@@ -236,7 +236,7 @@ static bool follow(struct queue *q) HOLDS(q->lock)
     if (q->phase != QUEUE_SERVING && q->phase != QUEUE_LEAVING)
         return false;
     if (q->started) {
-        share_store_locks(&q->sp, q->settings.may_store_locks && queue_yields(q));
+        share_store_locks(&q->sp, queue_yields(q));
         update_send(q);
         charge_follow(q);
         starts_follow(q);

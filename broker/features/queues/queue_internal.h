@@ -25,7 +25,6 @@ struct queues {
     struct sessions *sessions;   /* constant */
     struct queue_states *states; /* constant */
     _Atomic bool draining;
-    _Atomic bool may_note; /* the cluster has LEVEL_QUEUE_STARTS */
     _Atomic int note_need; /* how soon note_timer has to fire */
 
     struct mutex sync_lock;
@@ -50,7 +49,6 @@ enum queue_phase { QUEUE_AWAITING, QUEUE_LOADING, QUEUE_SERVING, QUEUE_LEAVING, 
 struct queue_settings {
     struct share_rules rules;
     int32_t handover_ms;
-    bool may_store_locks; /* the cluster has LEVEL_STORED_LOCKS */
     enum share_reset reset;
     int64_t reset_duration_ms;
     bool read_committed;

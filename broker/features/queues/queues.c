@@ -7,7 +7,6 @@
 #include "broker/features/queues/sessions.h"
 #include "broker/features/queues/succession.h"
 #include "coord/image/image_mirrors.h"
-#include "coord/image/level.h"
 #include "coord/image/queue_holds.h"
 #include "proto/base/clock.h"
 
@@ -150,7 +149,6 @@ static struct queue_settings settings_of(const struct queues *s, const struct im
                                            .backoff_ms_max = group->backoff_max_ms,
                                            .retention_ms = -1},
                                  .handover_ms = group->handover_ms,
-                                 .may_store_locks = level_of(img) >= LEVEL_STORED_LOCKS,
                                  .reset = group->reset,
                                  .reset_duration_ms = group->reset_duration_ms,
                                  .read_committed = group->read_committed,
@@ -222,7 +220,6 @@ static void table_sync(struct queues *s, const struct image *before) HOLDS(s->sy
     struct queue_settings settings;
     bool awaits = false;
     int count;
-    atomic_store(&s->may_note, level_of(s->image) >= LEVEL_QUEUE_STARTS);
     all_follow(s, s->image);
     atomic_store(&s->image_index, s->image->index);
     const struct image_share *rows = image_shares(s->image, &count);

@@ -32,7 +32,7 @@ static void timer_set(void *arg)
 void starts_follow(struct queue *q)
 {
     struct queues *s = q->queues;
-    int need = atomic_load(&s->may_note) ? need_of(q) : NOTE_NONE;
+    int need = need_of(q);
     for (int was = atomic_load(&s->note_need); was < need;)
         if (atomic_compare_exchange_weak(&s->note_need, &was, need)) {
             net_call(s->thread, timer_set, s);

@@ -1,6 +1,5 @@
 /* The routes of compatibility levels and modes. */
 #include "broker/features/registry/routes.h"
-#include "coord/image/level.h"
 #include "coord/image/schema_mirror.h"
 
 const char *const COMPATIBILITY_NAMES[] = {"inherited",
@@ -176,19 +175,12 @@ static void leniency_read(struct decision *d, struct subject_settings *own)
 
 /* Some settings cannot be stored. Scripts send them beside a level, which they need, and the answer
  * leaves them out. So only a request that would do nothing is refused. */
-static void unstored_drop(struct decision *d, struct subject_settings *own)
+static void unstored_check(struct decision *d)
 {
     bool is_alone = decision_field(d->body, "compatibility") == nullptr &&
                     decision_field(d->body, "normalize") == nullptr;
     if (is_alone)
         decision_unsupported(d, "aliasForDeks", 422);
-    if (level_of(d->img) >= LEVEL_SCHEMA_DETAILS)
-        return;
-    if (is_alone && (own->policy == POLICY_LENIENT || own->validate == VALIDATE_NO))
-        decision_fail(d, REGISTRY_NOT_PERMITTED,
-                      "This setting needs " LEVEL_FEATURE " %d. Run millrace cluster upgrade.",
-                      LEVEL_SCHEMA_DETAILS);
-    own->policy = own->validate = 0;
 }
 
 /* A field that is missing stays as it is, and one that is null is inherited again. */
@@ -202,7 +194,7 @@ void registry_put_config(struct decision *d)
         own.compatibility = number_of(word, COMPATIBILITY_NAMES);
     own.normalize = switch_read(d, "normalize", own.normalize);
     leniency_read(d, &own);
-    unstored_drop(d, &own);
+    unstored_check(d);
     /* The answer of GET has "compatibilityLevel", which a PUT must not drop. */
     bool is_lost = !has_level && !has_normalize &&
                    (!has_others || decision_field(d->body, "compatibilityLevel") != nullptr);

@@ -1,7 +1,6 @@
 /* The routes that get a schema: they look it up, test it, register it, or import it. */
 #include "broker/features/registry/draft.h"
 #include "broker/features/registry/properties.h"
-#include "coord/image/level.h"
 #include "coord/image/schema_mirror.h"
 #include "proto/base/clock.h"
 
@@ -187,7 +186,7 @@ static void submit(struct decision *d, struct put_schema *c, int64_t time_ms, co
 {
     if (!decision_mirror_allows(d))
         return;
-    c->time_ms = level_of(d->img) >= LEVEL_SCHEMA_DETAILS ? time_ms : 0;
+    c->time_ms = time_ms;
     d->new_version = c->version;
     d->details = details;
     d->change = arena_printf(&d->arena, "version=%d", c->version);

@@ -8,7 +8,6 @@
 #include "broker/features/tier/tiers_internal.h"
 #include "coord/image/image_resources.h"
 #include "coord/image/image_tier.h"
-#include "coord/image/level.h"
 #include "coord/quorum/pending.h"
 #include "proto/base/backoff.h"
 #include "proto/base/clock.h"
@@ -141,7 +140,6 @@ struct tier_options tiers_options(struct tiers *t, const struct image *img)
                                    .fanout = TIER_FANOUT,
                                    .uploads_max = limited ? 1 : TIER_UPLOADS_MAX};
     options.point = secret != nullptr && *secret != '\0' ? image_tier_point_ms(img) : -1;
-    options.may_replace = level_of(img) >= LEVEL_TIER_HOLDS;
     options.reads_footers_only = config_number(c, CONFIG_TIER_READ_ALL) == 0;
     options.cleaner = cleaner_of(t, img);
     tier_prefix(img->cluster_id, options.prefix);
@@ -201,8 +199,7 @@ static bool tiers_is_awaited(void *t, const struct image *img)
 {
     struct tiers_status status;
     return tiers_status(t, &status) && status.failing_ms < 0 &&
-           (img == nullptr ||
-            (level_of(img) >= LEVEL_TIERS && slice_is_null(image_tier_store(img))));
+           (img == nullptr || slice_is_null(image_tier_store(img)));
 }
 
 /* --- The cache --- */
@@ -296,7 +293,7 @@ static void tiers_run(void *arg)
         int64_t began_us = clock_monotonic_us();
         atomic_store(&t->woken, false);
         struct image *img = wiring_image(t->parts.wiring);
-        if (img != nullptr && level_of(img) >= LEVEL_TIERS) {
+        if (img != nullptr) {
             rates_apply(t, img);
             ownership_tend(t, before, img);
             schedule_jobs(t, img);

@@ -4,7 +4,6 @@
 #include "broker/core/config/topic_settings.h"
 #include "broker/features/tier/tiers_internal.h"
 #include "coord/image/image_tier.h"
-#include "coord/image/level.h"
 #include "coord/image/topic_config.h"
 #include "coord/image/topic_rules.h"
 
@@ -57,8 +56,6 @@ static enum error_code check_switching_on(const struct check *k)
         config_text(k->config, CONFIG_STORE_URL) == nullptr)
         return refuse(k, "Tiered storage is switched off: the brokers need "
                          "remote.log.storage.system.enable=true and remote.storage.url");
-    if (level_of(k->img) < LEVEL_TIERS)
-        return refuse(k, "Tiered storage needs a finished upgrade: run `millrace cluster upgrade`");
     if (slice_is_null(image_tier_store(k->img)) && k->failure[0] != '\0')
         return reason_refuse(k->reason, ERR_INVALID_CONFIG, "The store fails: %.180s", k->failure);
     if (slice_is_null(image_tier_store(k->img)))

@@ -10,7 +10,6 @@
 #include "broker/observe/events/from_log.h"
 #include "coord/image/image_deleted.h"
 #include "coord/image/image_resources.h"
-#include "coord/image/level.h"
 #include "coord/image/topic_name.h"
 #include "proto/base/logging.h"
 #include "proto/base/order.h"
@@ -59,7 +58,7 @@ struct delete_and_keep purger_plan(const struct services *s, const struct image 
 {
     struct delete_and_keep plan = {.topic_id = topic->id, .time_ms = self_stamp_ms(s->self)};
     int64_t ms = retention_ms(s->config, img);
-    if (ms > 0 && level_of(img) >= LEVEL_UNDELETE && !topic_name_is_internal(topic->name))
+    if (ms > 0 && !topic_name_is_internal(topic->name))
         plan.until_ms = plan.time_ms + MIN(ms, UNTIL_MS_MAX - plan.time_ms);
     return plan;
 }

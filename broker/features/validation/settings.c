@@ -1,11 +1,8 @@
 /* Reads and checks the topic settings for validation. */
 #include "broker/features/validation/settings.h"
 
-#include <stdio.h>
-
-#include "broker/subsystem.h"
-#include "coord/image/level.h"
 #include "coord/image/topic_config.h"
+#include "proto/base/vec.h"
 
 static const struct {
     const char *id, *content, *strategy;
@@ -55,19 +52,3 @@ bool validation_is_switch(struct slice name, struct slice value)
             return topic_config_is_true(value);
     return false;
 }
-
-/* A leader with older software would accept every record. */
-static enum error_code check_topic(const struct services *services, const struct image *img,
-                                   const struct image_topic *before,
-                                   const struct image_topic *topic, struct reason *reason)
-{
-    (void)services;
-    if (level_of(img) >= LEVEL_VALIDATION || !validation_is_on(topic) || validation_is_on(before))
-        return ERR_NONE;
-    return reason_refuse(reason, ERR_INVALID_CONFIG,
-                         "Schema validation needs " LEVEL_FEATURE
-                         " %d. Run `millrace cluster upgrade` first.",
-                         LEVEL_VALIDATION);
-}
-
-const struct subsystem VALIDATION_SUBSYSTEM = {.check_topic = check_topic};

@@ -225,7 +225,7 @@ static void on_timer(evutil_socket_t fd, short what, void *arg)
     (void)fd, (void)what;
     thread_assert(&NET);
     struct image *img = quorum_image(p->parts.quorum);
-    if (!p->comparing && p->due.count == 0 && img != nullptr && level_of(img) >= COMPARISON_LEVEL) {
+    if (!p->comparing && p->due.count == 0 && img != nullptr && !level_is_below_floor(img)) {
         plan(p, img);
         p->planned = p->due.count;
         p->equal = 0;

@@ -15,7 +15,6 @@
 #include "broker/handlers/access/user_tokens.h"
 #include "broker/node.h"
 #include "broker/web_port.h"
-#include "coord/image/level.h"
 
 constexpr int BROKER_MS = 3000;
 
@@ -117,9 +116,7 @@ static void close_everywhere(struct request *req, void (*done)(struct request *r
         if (b->node_id == req->parts->self->id)
             continue;
         struct closing_part *part = part_new(all);
-        struct client *client = b->level >= LEVEL_DISCONNECTS
-                                    ? peers_client(req->node->peers, req->thread, b)
-                                    : nullptr;
+        struct client *client = peers_client(req->node->peers, req->thread, b);
         part->node_id = b->node_id;
         if (client != nullptr)
             client_send(client, API_CLOSE_CONNECTIONS, 0,

@@ -43,8 +43,6 @@ static enum error_code check(struct request *req, int index, struct reason *reas
         snprintf(range, sizeof(range), "This cluster only supports versions %d-%d", f->min, f->max);
         return refuse(reason, u, range);
     }
-    if (u->max_version_level > 0 && level_of(req->image) < f->level)
-        return refuse(reason, u, "Run `millrace cluster upgrade` first.");
     int16_t now = feature_level(req->image, f);
     if (type < UPGRADE || type > UNSAFE_DOWNGRADE)
         return refuse(reason, u, "The upgrade type is not known.");

@@ -135,10 +135,8 @@ static const struct deleted_topic *find(const struct image *img,
     return found;
 }
 
-static struct slice why_none(const struct image *img, int32_t others)
+static struct slice why_none(int32_t others)
 {
-    if (level_of(img) < LEVEL_UNDELETE)
-        return SLICE("The cluster keeps deleted topics only after millrace cluster upgrade");
     if (others > 0)
         return SLICE("No deleted topic of this name has this id");
     return SLICE("No deleted topic has this name. They are kept for deleted.topic.retention.ms");
@@ -157,7 +155,7 @@ HANDLER(alter_deleted_topic)
     const struct deleted_topic *row = find(req->image, in, &out->others);
     out->topic_id = row != nullptr ? row->id : in->topic_id;
     if (row == nullptr)
-        refuse(req, ERR_UNKNOWN_TOPIC_OR_PARTITION, why_none(req->image, out->others));
+        refuse(req, ERR_UNKNOWN_TOPIC_OR_PARTITION, why_none(out->others));
     else if (in->purges)
         submit(req, COMMAND(purge_topic, &(struct purge_topic){row->id, row->deleted_index}));
     else

@@ -112,7 +112,7 @@ static void command_fill(struct request *req, const struct create_topics_topic *
     if (c->assignments_count == 0)
         first_topic_defaults(&req->node->config, gathering_takers(req->image), c,
                              arena_need(&req->arena, sizeof(*c->configs)));
-    if (offsets_topic_is_meant(req->image, c->name))
+    if (offsets_topic_is_meant(c->name))
         offsets_topic_prepare(c, &req->arena);
 }
 

@@ -280,7 +280,7 @@ static void created(struct request *req, void *arg, enum error_code err, struct 
 static bool is_created(struct request *req, const struct metadata_topic *t)
 {
     thread_assert(&NET);
-    bool always = offsets_topic_is_meant(req->image, t->name);
+    bool always = offsets_topic_is_meant(t->name);
     bool allowed =
         topic_allows(topic_kind_of_name(t->name), TOPIC_AUTO_CREATE, nullptr) == ERR_NONE;
     if (is_by_id(t) || !(always || (allowed && creates(req, req->in))))

@@ -32,7 +32,7 @@ void topic_create_default(struct request *req, struct submissions *all, const st
     struct image_config policy;
     struct create_topic c = command_of(req, *name, gathering_takers(req->image), &policy);
     c.topic_id = rng_system_uuid();
-    if (offsets_topic_is_meant(req->image, *name)) {
+    if (offsets_topic_is_meant(*name)) {
         c.partitions = OFFSETS_TOPIC_PARTITIONS;
         c.replication_factor = offsets_topic_replicas(req->image);
         offsets_topic_prepare(&c, &req->arena);

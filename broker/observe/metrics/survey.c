@@ -363,7 +363,6 @@ static void times_ask(struct survey *s, struct client *client, struct survey_off
     arena_deinit(&arena);
 }
 
-/* A leader with older software does not know this request. Then its times stay unknown. */
 static void times_begin(void *arg)
 {
     thread_assert(&NET);

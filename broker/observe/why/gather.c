@@ -10,7 +10,6 @@
 #include "proto/base/clock.h"
 
 constexpr int TIMEOUT_MS = 3000;
-constexpr int LEVEL_FACTS = 3; /* older software does not know NodeFacts */
 
 struct call {
     struct gathering *g;
@@ -139,12 +138,11 @@ static void ask(void *arg)
     struct call *call = arg;
     struct gathering *g = call->g;
     /* A node without listeners for clients is reached by its CONTROLLER listener. */
-    struct image_broker only_votes = {.node_id = call->source->node, .level = LEVEL_FACTS};
+    struct image_broker only_votes = {.node_id = call->source->node};
     const struct image_broker *b = image_find_broker(g->req->image, call->source->node);
     b = b != nullptr ? b : &only_votes;
-    struct client *client = !b->fenced && b->level >= LEVEL_FACTS
-                                ? peers_client(g->parts->side_peers, g->req->thread, b)
-                                : nullptr;
+    struct client *client =
+        !b->fenced ? peers_client(g->parts->side_peers, g->req->thread, b) : nullptr;
     struct node_facts_request in = merge_question(&g->merge, call->source, g->question);
     if (client != nullptr)
         client_send(client, API_NODE_FACTS, 0, &in, TIMEOUT_MS, answered, call);

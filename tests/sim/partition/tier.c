@@ -14,7 +14,7 @@ void tier_plan(struct world *w)
     int kind = draw(w, 4), without = plan->mirrors ? draw(w, 5) : 1;
     plan->stores[0] = without != 0;
     plan->stores[1] = without != 1;
-    plan->level = !plan->mirrors && draw(w, 3) == 0 ? LEVEL_TIERS : LEVEL_NOW;
+    plan->level = !plan->mirrors && draw(w, 3) == 0 ? LEVEL_FLOOR : LEVEL_NOW;
     plan->switches = kind == 0;
     plan->store_ms = 20 << draw(w, 4);
     if (plan->compacts || plan->mirrors) /* so that they get on between the faults */
@@ -135,9 +135,6 @@ void tier_toggle(struct cluster *c)
 void tier_operate(struct cluster *c)
 {
     struct world *w = c->w;
-    /* At the first level with tiers, the switch gives up all that only the store has. */
-    if (!is_on(c) && w->plan.switches && w->plan.level < LEVEL_TIER_HOLDS)
-        w->deleted_offset = MAX(w->deleted_offset, history_end(c));
     if (!is_on(c) && (w->plan.switches ? w->healing : w->now_ms >= START_MS + w->plan.late_ms))
         tier_toggle(c);
     store_step(c);
@@ -313,7 +310,6 @@ void tier_start(struct node *node)
                               .sweep_ms = plan->compacts ? 10000 : 4000,
                               .fanout = 3,
                               .uploads_max = plan->late_ms > 0 ? 1 : 3,
-                              .may_replace = true,
                               .cleaner = {0, 200, INT64_MAX, &node->fs, "/data/compacted"}};
     node->cache_disk = disk_new();
     node->cache_fs = disk_fs(node->cache_disk);

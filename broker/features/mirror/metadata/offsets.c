@@ -23,7 +23,6 @@
 #include "broker/features/mirror/task/pair.h"
 #include "broker/features/mirror/task/progress.h"
 #include "coord/image/image_shares.h"
-#include "coord/image/level.h"
 #include "coord/metadata/metadata.h"
 #include "proto/base/logging.h"
 #include "proto/base/order.h"
@@ -419,8 +418,7 @@ static void watermarks_read(struct round *r, struct progress *progress)
 static int64_t offset_of(const struct row *row, const struct mirror_progress_partition *p)
 {
     int32_t index = row->there->partition_index;
-    bool current = p != nullptr && (p->leader_epoch < 0 || /* an older broker does not tell */
-                                    p->leader_epoch == row->topic->partitions[index].leader_epoch);
+    bool current = p != nullptr && p->leader_epoch == row->topic->partitions[index].leader_epoch;
     return bounds_group_offset(row->topic, index, row->there->committed_offset,
                                current ? p->high_watermark : -1);
 }
@@ -592,10 +590,7 @@ static void group_write(struct round *r, struct found *g, const struct progress 
     if (c.offsets_count == 0)
         return;
     g->written = (struct copy_offsets){c, metadata_offsets_epochs(task->img, &c)};
-    if (level_of(task->img) >= LEVEL_PAIRS)
-        task_submit(task, COMMAND(copy_offsets, &g->written), "copy the offsets of group", g->id);
-    else
-        task_submit(task, COMMAND(commit_offsets, &c), "copy the offsets of group", g->id);
+    task_submit(task, COMMAND(copy_offsets, &g->written), "copy the offsets of group", g->id);
 }
 
 /* Returns why the group has to wait, or NULL. A source that does not answer holds up only the

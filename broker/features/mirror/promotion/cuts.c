@@ -4,7 +4,6 @@
 #include "broker/features/mirror/metadata/copy.h"
 #include "broker/features/mirror/task/pair.h"
 #include "coord/image/image_tier.h"
-#include "coord/image/level.h"
 #include "coord/metadata/metadata.h"
 
 int64_t *cuts_find(struct mirror_task *task, const struct image_topic *topic,
@@ -127,8 +126,7 @@ static bool tier_check(struct mirror_task *task, const struct image_topic *topic
 bool cuts_can_set_aside(const struct mirror_task *task, const struct image_topic *topic)
 {
     struct reason reason;
-    return level_of(task->img) >= LEVEL_UNDELETE &&
-           config_number(task->parts->config, CONFIG_DELETE_TOPICS) &&
+    return config_number(task->parts->config, CONFIG_DELETE_TOPICS) &&
            metadata_check_delete_topic(task->img, topic, &reason) == ERR_NONE;
 }
 

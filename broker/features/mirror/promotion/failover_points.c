@@ -12,7 +12,6 @@
 #include "broker/features/mirror/promotion/sites.h"
 #include "broker/features/mirror/schemas/follow.h"
 #include "coord/image/image_tier.h"
-#include "coord/image/level.h"
 #include "coord/quorum/quorum_mirrors.h"
 #include "proto/base/clock.h"
 #include "replication/replicas/mirroring.h"
@@ -112,9 +111,9 @@ static struct map topics_by_id(const struct mirror_facts_response *point)
     return by_id;
 }
 
-static bool is_left_out(const struct image *img, const struct image_topic *topic)
+static bool is_left_out(const struct image_topic *topic)
 {
-    return level_of(img) >= LEVEL_PAIRS && topic_mirror_state(topic) == MIRROR_STOPPED &&
+    return topic_mirror_state(topic) == MIRROR_STOPPED &&
            !slice_equal(topic->mirror->reason, POINT_REASON);
 }
 
@@ -176,7 +175,7 @@ static const struct mirror_facts_response *point_new(struct mirror_task *task,
         return nullptr;
     point->topics = memcpy(all, point->topics, sizeof(*all) * (size_t)copying);
     FOR_EACH (topic, topics, count) {
-        if (!is_left_out(task->img, *topic))
+        if (!is_left_out(*topic))
             continue;
         all[point->topics_count].topic_id = (*topic)->id;
         all[point->topics_count++].state = MIRROR_STOPPED;
@@ -207,7 +206,7 @@ static const struct mirror_facts_response *point_next(struct mirror_task *task,
 {
     FOR_EACH (topic, topics, count) {
         enum mirror_state state = topic_mirror_state(*topic);
-        if ((MIRROR_BIT(state) & MIRROR_COPYING) != 0 || is_left_out(task->img, *topic))
+        if ((MIRROR_BIT(state) & MIRROR_COPYING) != 0 || is_left_out(*topic))
             continue;
         task_problem(task, "There is no newer consistent point while topic " SLICE_FMT " is %s.",
                      SLICE_ARG((*topic)->name), mirror_state_name(state));
@@ -217,7 +216,7 @@ static const struct mirror_facts_response *point_next(struct mirror_task *task,
         waiting->size > 0 ? point_decode(task, buffer_slice(waiting)) : nullptr;
     for (int32_t i = 0; point != nullptr && i < point->topics_count; i++)
         if (point->topics[i].partitions_count > 0 &&
-            is_left_out(task->img, image_find_topic_by_id(task->img, point->topics[i].topic_id)))
+            is_left_out(image_find_topic_by_id(task->img, point->topics[i].topic_id)))
             point = nullptr; /* its records may never come */
     if (point != nullptr)
         first_holds_move(task, point);

@@ -15,7 +15,6 @@
 #include "broker/features/mirror/schemas/follow.h"
 #include "broker/features/mirror/task/changes.h"
 #include "coord/image/image_tier.h"
-#include "coord/image/level.h"
 #include "proto/base/clock.h"
 #include "proto/base/order.h"
 #include "proto/text/names.h"
@@ -431,10 +430,9 @@ static bool former_copied(const struct turning *t, const char *what)
            !names_have(former_setting(t, MIRROR_WITHOUT), slice_from_text(what));
 }
 
-/* An older version has copied no queues. */
 static bool former_copied_queues(const struct turning *t)
 {
-    return t->former.state.size > 0 && former_copied(t, "groups") && former_copied(t, "queues");
+    return former_copied(t, "groups") && former_copied(t, "queues");
 }
 
 /* Says what following gives up at the starts. A topic that is copied anew keeps them. */
@@ -501,8 +499,7 @@ static bool unseal(struct turning *t)
 /* What the other site never got stays this cluster's own. */
 static bool state_hand_over(struct turning *t, const struct image_topic **topics, int32_t count)
 {
-    /* An older coordinator would leave the note about former members for its successor. */
-    bool expels = !t->turn->reverses && level_of(t->task->img) >= LEVEL_MIRROR_CORRECTIONS;
+    bool expels = !t->turn->reverses;
     access_hand_over(t->task, former_copied(t, "acls"), former_copied(t, "quotas"));
     if (former_copied_queues(t)) {
         group_settings_hand_over(t->task);

@@ -8,7 +8,6 @@
 #include "broker/features/mirror/promotion/sites.h"
 #include "broker/features/mirror/task/changes.h"
 #include "broker/features/mirror/task/progress.h"
-#include "coord/image/level.h"
 #include "coord/metadata/txn.h"
 
 #define GOING SLICE("millrace mirror back")
@@ -125,7 +124,7 @@ bool way_back_follow(struct mirror_task *task, const struct image_topic **topics
         ledger_put(task, LEDGER_BACK, (*topic)->name, SLICE_NULL);
         ledger_put(task, LEDGER_PROMOTED, (*topic)->name, SLICE_NULL);
         ledger_put(task, LEDGER_PROMOTED, MAP_KEY((*topic)->mirror->source_id), SLICE_NULL);
-        if (level_of(task->img) >= LEVEL_PAIRS && topic_can_return(*topic)) {
+        if (topic_can_return(*topic)) {
             c.topics[c.topics_count++].topic_id = (*topic)->id;
             continue;
         }

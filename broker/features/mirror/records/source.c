@@ -20,6 +20,7 @@
 #include "proto/base/rng.h"
 #include "proto/client/sasl_client.h"
 #include "proto/client/versions.h"
+#include "proto/level_floor.h"
 #include "proto/text/address.h"
 
 constexpr int GREETING_MS = 5000; /* for each request before a connection is up */
@@ -279,8 +280,15 @@ static void waiting_send(struct connection *l) ON(NET)
                         c);
             continue;
         }
-        snprintf(why, sizeof(why), "%.100s:%d does not serve %s in version %d or later", l->at.host,
-                 l->at.port, api_find(r->api_key)->name, r->version_min);
+        int level = versions_level(&l->versions);
+        if (level > 0 && level < LEVEL_FLOOR)
+            snprintf(why, sizeof(why),
+                     "%.100s:%d is older than Millrace " LEVEL_FLOOR_RELEASE
+                     ", so upgrade it first",
+                     l->at.host, l->at.port);
+        else
+            snprintf(why, sizeof(why), "%.100s:%d does not serve %s in version %d or later",
+                     l->at.host, l->at.port, api_find(r->api_key)->name, r->version_min);
         call_end(c, -ENOTSUP, why, nullptr);
     }
 }

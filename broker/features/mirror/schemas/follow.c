@@ -3,7 +3,6 @@
 
 #include "broker/features/mirror/schemas/round.h"
 #include "broker/features/registry/sites.h"
-#include "coord/image/level.h"
 #include "proto/base/clock.h"
 #include "proto/text/names.h"
 
@@ -191,8 +190,7 @@ bool schemas_before_failover(struct mirror_task *task, const struct image_topic 
         task_note(task,
                   "The registry here takes no new schemas while other topics follow. If the source "
                   "is lost, fail them over, too, or give the mirror --without schemas.");
-    if (!dry && left == 0 && state_of(task) == SCHEMAS_NONE && !task_is_over(task) &&
-        level_of(task->img) >= LEVEL_SCHEMA_MIRRORS)
+    if (!dry && left == 0 && state_of(task) == SCHEMAS_NONE && !task_is_over(task))
         task_submit(task,
                     COMMAND(skip_schema_ids, &(struct skip_schema_ids){schemas_leap(task->img)}),
                     "skip schema ids for mirror", task->name);
@@ -216,8 +214,7 @@ bool schemas_went_back(struct mirror_task *task)
 /* Like registry_ask(), but this cluster's registry counts, too, if the other one can take it. */
 static int64_t turn_ask(struct mirror_task *task)
 {
-    if (!task_copies(task, "schemas") || schemas_holder(task->img) != nullptr ||
-        level_of(task->img) < LEVEL_SCHEMA_MIRRORS)
+    if (!task_copies(task, "schemas") || schemas_holder(task->img) != nullptr)
         return 0;
     const struct metadata_response *m = task_ask(
         task, SOURCE_ANY, API_METADATA, &(struct metadata_request){.wants_generation = true});

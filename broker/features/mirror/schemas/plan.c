@@ -1,7 +1,6 @@
 /* See plan.h. */
 #include "broker/features/mirror/schemas/plan.h"
 
-#include "coord/image/level.h"
 #include "proto/base/order.h"
 
 ORDER_FUNCTION(by_id_down, struct schema_version, ORDER(y->id, x->id), 0)
@@ -44,8 +43,6 @@ static void settings_add(struct schema_plan *p, const struct image *img, struct 
                          struct subject_settings wanted)
 {
     struct subject_settings own = schemas_subject(img, name).settings;
-    if (level_of(img) < LEVEL_SCHEMA_DETAILS)
-        wanted.policy = wanted.validate = 0;
     if (!subject_settings_equal(own, wanted))
         vec_push(&p->settings, ((struct schema_subject){name, .settings = wanted}));
 }

@@ -5,7 +5,6 @@
 #include "broker/features/registry/sites.h"
 #include "broker/features/schema_client/subjects.h"
 #include "coord/compare/compare.h"
-#include "coord/image/level.h"
 #include "coord/quorum/pending.h"
 #include "proto/base/logging.h"
 
@@ -253,9 +252,6 @@ static bool drops_are_allowed(struct round *r)
 static bool is_free(struct round *r)
 {
     const struct image_resource *holder = schemas_holder(r->before);
-    if (level_of(r->before) < LEVEL_SCHEMA_MIRRORS)
-        return task_problem(r->task, "Copying schemas needs a finished upgrade: millrace cluster "
-                                     "upgrade. " LEAVE_IT);
     return holder == nullptr || slice_equal(holder->name, r->task->name) ||
            task_problem(r->task,
                         "The registry here follows mirror " SLICE_FMT " already. " LEAVE_IT,

@@ -183,7 +183,7 @@ TEST(a_hello_that_knows_no_later_registration_changes_nothing)
     struct bench b;
     struct image_endpoint endpoint;
     bench_init(&b);
-    struct form_cluster form = {.cluster_id = SLICE("c"), .level = LEVEL_FORMER_EPOCH};
+    struct form_cluster form = {.cluster_id = SLICE("c"), .level = LEVEL_FIRST};
     assert_int_equal(KIT_RUN(&b.k, form_cluster, &form), ERR_NONE);
     join(&b, 1, 1, 11);
     lose(&b, 11);

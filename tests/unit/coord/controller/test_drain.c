@@ -109,7 +109,7 @@ TEST(a_new_broker_that_dies_while_it_is_filled_can_be_drained)
 
 TEST(the_replica_that_stays_in_place_of_a_drained_one_is_in_another_rack)
 {
-    for (int level = LEVEL_FIRST; level <= LEVEL_NOW; level++) {
+    for (int level = LEVEL_FLOOR; level <= LEVEL_NOW; level++) {
         struct kit k;
         kit_init(&k);
         kit_level(&k, level);
@@ -123,7 +123,7 @@ TEST(the_replica_that_stays_in_place_of_a_drained_one_is_in_another_rack)
         set_broker(&k, 4, BROKER_DRAIN, SLICE("true"));
         struct balance_moves moves = {0};
         drain_next(kit_image(&k), nullptr, 10, &moves);
-        assert_int_equal(moves.list.count, level >= LEVEL_WHOLE_MOVES);
+        assert_int_equal(moves.list.count, 1);
         FOR_EACH (m, moves.list.items, moves.list.count)
             assert_ids(m->replicas, m->replicas_count, 3, 2);
         vec_deinit(&moves.list);

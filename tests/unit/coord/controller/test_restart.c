@@ -103,8 +103,6 @@ TEST(the_others_must_reach_each_other)
     assert_true(may_stop(&k, 3, 3, "may stop"));
     vec_push(&reach.nodes, ((struct reach_node){1, REACH_SILENT, "timeout"}));
     assert_false(may_stop(&k, 3, 3, "node 1 could not be asked about its links: timeout\n"));
-    reach.nodes.items[0].answer = REACH_OLDER;
-    assert_true(may_stop(&k, 3, 3, "node 1 has an older version"));
     kit_deinit(&k);
 }
 

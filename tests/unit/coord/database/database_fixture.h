@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "coord/database/database_internal.h"
-#include "coord/image/level.h"
+#include "coord/image/level_history.h"
 #include "proto/base/rng.h"
 #include "proto/wire.h"
 #include "tests/unit/unit.h"

@@ -49,7 +49,7 @@ TEST(a_cordoned_broker_keeps_what_it_has_and_gets_nothing_new)
 {
     struct kit k;
     kit_init(&k);
-    kit_level(&k, LEVEL_CORDONS);
+    kit_level(&k, LEVEL_FIRST);
     kit_brokers(&k, 3);
     assert_int_equal(kit_topic(&k, "before", 3, 3), ERR_NONE);
     set_broker(&k, 1, CORDONED_LOG_DIRS, SLICE("*"));

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 #include "coord/image/image_internal.h"
-#include "coord/image/level.h"
+#include "coord/image/level_history.h"
 #include "coord/metadata/metadata.h"
 #include "tests/unit/unit.h"
 

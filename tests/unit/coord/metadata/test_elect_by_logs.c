@@ -335,7 +335,7 @@ TEST(a_clean_stop_needs_no_report)
     begin(&k, "2");
     all_die(&k);
     assert_int_equal(kit_register(&k, 2, 2, epoch_of(&k, 2), nullptr), ERR_NONE);
-    assert_false(offline_wants_report(kit_image(&k), partition(&k), 2, true));
+    assert_false(offline_wants_report(partition(&k), 2, true));
     assert_int_equal(KIT_UNFENCE(&k, 2), ERR_NONE);
     assert_int_equal(partition(&k)->leader, 2);
     kit_deinit(&k);

@@ -61,7 +61,7 @@ TEST(a_deposed_coordinator_begins_fills_and_ends_no_transaction)
 {
     struct kit k;
     kit_init(&k);
-    kit_level(&k, LEVEL_TXN_SLOTS);
+    kit_level(&k, LEVEL_NEWEST_OFFSETS);
     kit_brokers(&k, 2);
     assert_int_equal(kit_topic_on(&k, "t", "1", IDS(1, 2), 2), ERR_NONE);
     struct slice id = SLICE("x");

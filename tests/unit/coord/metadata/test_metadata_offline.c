@@ -99,7 +99,7 @@ TEST(who_failed_is_not_remembered_as_the_last_leader)
 {
     struct kit k;
     kit_init(&k);
-    kit_level(&k, LEVEL_LAST_KNOWN_LEADER);
+    kit_level(&k, LEVEL_FIRST);
     kit_brokers(&k, 2);
     assert_int_equal(kit_topic_on(&k, "t", "2", IDS(1, 2), 2), ERR_NONE);
     assert_int_equal(KIT_FENCE(&k, 2), ERR_NONE);

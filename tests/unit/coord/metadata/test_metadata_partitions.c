@@ -169,13 +169,13 @@ static void all_restart_uncleanly(int level, enum last_leader last, int32_t righ
 
 TEST(after_unclean_restarts_of_all_the_last_leader_leads_again)
 {
-    for (int level = LEVEL_LAST_KNOWN_LEADER; level < LEVEL_LOGS_COMPARED; level++)
+    for (int level = LEVEL_FIRST; level < LEVEL_LOGS_COMPARED; level++)
         all_restart_uncleanly(level, LAST_RETURNS, 1);
 }
 
 TEST(a_last_leader_that_lost_its_disk_or_is_gone_gives_way_to_the_last_candidate)
 {
-    for (int level = LEVEL_LAST_KNOWN_LEADER; level < LEVEL_LOGS_COMPARED; level++) {
+    for (int level = LEVEL_FIRST; level < LEVEL_LOGS_COMPARED; level++) {
         all_restart_uncleanly(level, LAST_HAS_A_NEW_DISK, 2);
         all_restart_uncleanly(level, LAST_IS_UNREGISTERED, 2);
     }
@@ -328,7 +328,7 @@ TEST(a_late_registration_of_a_former_process_is_refused)
 {
     struct kit k;
     kit_init(&k);
-    struct form_cluster form = {.cluster_id = SLICE("c"), .level = LEVEL_FORMER_EPOCH};
+    struct form_cluster form = {.cluster_id = SLICE("c"), .level = LEVEL_FIRST};
     assert_int_equal(KIT_RUN(&k, form_cluster, &form), ERR_NONE);
     kit_brokers(&k, 1);
     struct image_endpoint endpoint = {SLICE("PLAINTEXT"), SLICE("localhost"), 9091, 0};

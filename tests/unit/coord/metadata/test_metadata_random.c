@@ -50,7 +50,7 @@ static void put_broker_command(struct world *w, struct buffer *out)
                                 .former_epoch = b != nullptr ? b->epoch : 0};
     if (b != nullptr && rng_below(&w->rng, 2) == 0)
         r.clean_epoch = b->epoch;
-    else if (level_of(kit_image(&w->a)) >= LEVEL_LAST_KNOWN_LEADER)
+    else
         r.new_disk = rng_below(&w->rng, 4) == 0;
     switch (rng_below(&w->rng, 12)) {
     case 0:

@@ -291,7 +291,7 @@ TEST(a_move_that_replaces_another_waits_for_its_replicas)
 {
     struct kit k;
     kit_init(&k);
-    struct form_cluster form = {.cluster_id = SLICE("c"), .level = LEVEL_WHOLE_MOVES};
+    struct form_cluster form = {.cluster_id = SLICE("c"), .level = LEVEL_FIRST};
     assert_int_equal(KIT_RUN(&k, form_cluster, &form), ERR_NONE);
     kit_brokers(&k, 4);
     assert_int_equal(kit_topic_on(&k, "t", "2", IDS(1, 2), 2), ERR_NONE);

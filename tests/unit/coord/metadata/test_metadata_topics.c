@@ -1,7 +1,7 @@
 /* Creating, growing, deleting and configuring topics (C63, C65). */
 #include "metadata_kit.h"
 
-#include "coord/image/level.h"
+#include "coord/image/level_history.h"
 #include "coord/image/topic_config.h"
 #include "coord/metadata/placement.h"
 

@@ -57,7 +57,7 @@ static int reports_made(struct kit *k, int32_t node_id, bool works)
     int count = 0;
     for (; count < 5; count++) {
         const struct image *img = kit_image(k);
-        enum offline_news news = offline_news(img, kit_partition(k, "t", 0), node_id, works);
+        enum offline_news news = offline_news(kit_partition(k, "t", 0), node_id, works);
         if (news == OFFLINE_KNOWN)
             break;
         struct replica_failed c = {.node_id = node_id,

@@ -16,7 +16,7 @@ static struct txn *fresh(void)
 
 static struct txn_answer init(struct txn *t, int64_t producer_id, int16_t epoch)
 {
-    struct txn_init in = {60000, producer_id, epoch, 5, true, true};
+    struct txn_init in = {60000, producer_id, epoch, 5, true};
     struct txn_answer out = {0};
     txn_init_producer(t, &in, ids, &out);
     return out;
