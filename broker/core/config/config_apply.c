@@ -117,13 +117,13 @@ static int check_value(const struct config *c, struct config_given *g,
     char right[400];
     struct topic_config allowed = config_rule(name), *rule = &allowed;
     bool secret = rule->type == CONFIG_PASSWORD;
-    if (!secret && is_quoted(g->value) && !config_takes_anything(name->key))
+    if (!secret && is_quoted(g->value))
         return config_refuse_given(g, secret, "the value without quotes");
-    if (secret && is_cut_off(g->value) && !config_takes_anything(name->key))
+    if (secret && is_cut_off(g->value))
         return config_refuse_given(g, secret, "\\n\\ at the end of each of its lines but the last");
     /* A text that has no default can be left empty. */
     bool not_set = *g->value == '\0' && config_is_text(name->key) && rule->default_value == nullptr;
-    char *usual = not_set ? mem_strdup("") : config_former_value(c, g, name);
+    char *usual = not_set ? mem_strdup("") : config_surprising_value(c, g, name);
     if (usual == nullptr)
         usual = config_value_usual(rule, g->value);
     if (usual == nullptr) {

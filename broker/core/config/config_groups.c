@@ -8,7 +8,6 @@
 #include "broker/core/config/topic_settings.h"
 #include "coord/image/resource_config.h"
 #include "coord/metadata/command.h"
-#include "proto/base/logging.h"
 
 /* A group's setting, the broker's key that groups without their own setting use, and the broker's
  * limits. CONFIG_COUNT stands for no limit. */
@@ -87,33 +86,17 @@ bool config_group_default_fits(const struct config *c, enum config_key key, int6
     return true;
 }
 
-bool config_was_ignored(enum config_key key)
-{
-    const char *name = config_name(key);
-    return strncmp(name, "group.share.", 12) == 0 || strncmp(name, "group.streams.", 14) == 0;
-}
-
 int config_check_groups(const struct config *c)
 {
     FOR_EACH (b, BOUNDED, ARRAY_COUNT(BOUNDED))
-        if (!config_group_default_fits(c, b->key, config_number(c, b->key))) {
-            if (!config_was_ignored(b->key))
-                return config_refuse(c, b->key,
-                                     "between the minimum and the maximum that other keys set");
-            LOG_WARN(CONFIG_UNEXPECTED, "key=%s value=\"%lld\" meaning=\"%s %lld\"",
-                     config_name(b->key), (long long)config_number(c, b->key),
-                     "the minimum or maximum that another key sets makes it",
-                     (long long)within(c, b, config_number(c, b->key)));
-        }
+        if (!config_group_default_fits(c, b->key, config_number(c, b->key)))
+            return config_refuse(c, b->key,
+                                 "between the minimum and the maximum that other keys set");
     for (size_t i = 0; i < ARRAY_COUNT(BEATS); i++) {
         char right[64];
         snprintf(right, sizeof(right), "less than %s", config_name(BEATS[i][1]));
-        if (config_number(c, BEATS[i][0]) < config_number(c, BEATS[i][1]))
-            continue;
-        if (!config_was_ignored(BEATS[i][0]))
+        if (config_number(c, BEATS[i][0]) >= config_number(c, BEATS[i][1]))
             return config_refuse(c, BEATS[i][0], right);
-        LOG_WARN(CONFIG_UNEXPECTED, "key=%s meaning=\"members time out; write %s\"",
-                 config_name(BEATS[i][0]), right);
     }
     return 0;
 }

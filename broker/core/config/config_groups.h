@@ -6,9 +6,6 @@
 #include "coord/image/image.h"
 #include "proto/reason.h"
 
-/* True for the keys of share groups and streams groups. Released versions started with any value of
- * them, so a number outside of its limits is a warning, and the nearest limit counts. */
-bool config_was_ignored(enum config_key key);
 /* A part of config_check(). */
 [[nodiscard]] int config_check_groups(const struct config *c);
 /* False if `key` is such a default, and the value is outside of its limits. */

@@ -26,12 +26,10 @@ bool config_is_text(enum config_key key);
  * letter case, lists without blanks, whole numbers. Returns NULL if it is not allowed. */
 [[nodiscard]] char *config_value_usual(const struct topic_config *rule, const char *value);
 #define CONFIG_UNEXPECTED "a configuration value may not mean what you expect"
-/* For a value that only an earlier version allowed, this logs CONFIG_UNEXPECTED and returns
- * the value that counts instead, which the caller frees. Otherwise it returns NULL. */
-[[nodiscard]] char *config_former_value(const struct config *c, const struct config_given *g,
-                                        const struct config_name *name);
-/* Released versions ignored these keys, so no value is refused. */
-bool config_takes_anything(enum config_key key);
+/* For a value that may not mean what it seems to, this logs CONFIG_UNEXPECTED and returns the value
+ * that counts, which the caller frees. Otherwise it returns NULL. */
+[[nodiscard]] char *config_surprising_value(const struct config *c, const struct config_given *g,
+                                            const struct config_name *name);
 /* Writes what would be allowed. */
 void config_value_right(const struct topic_config *rule, char *out, size_t size);
 

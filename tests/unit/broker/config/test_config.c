@@ -70,7 +70,7 @@ CONFIG_TEST(a_number_is_checked_in_each_unit)
     static const char *const WRONG[] = {
         "log.retention.hours=30 days", "log.retention.hours=\"168\"", "log.retention.hours=1e9",
         "log.retention.hours=0",       "log.retention.hours=",        "log.retention.minutes=0",
-        "log.roll.hours=weekly",       "log.retention.ms=-2",         "log.roll.ms=0",
+        "log.roll.hours=weekly",       "log.retention.ms=0",          "log.roll.ms=0",
     };
     struct config *c = *state;
     assert_all_refused(c, WRONG, ARRAY_COUNT(WRONG));
@@ -81,33 +81,29 @@ CONFIG_TEST(a_number_is_checked_in_each_unit)
     assert_int_equal(config_number(c, CONFIG_ROLL_MS), 7200000);
 }
 
-CONFIG_TEST(values_of_the_first_version_keep_their_meaning)
+CONFIG_TEST(odd_values_are_taken_only_if_kafka_takes_them)
 {
+    static const char *const WRONG[] = {
+        "log.roll.hours=-1",
+        "log.roll.jitter.hours=-1",
+        "compression.type=none",
+        "log.cleanup.policy=none",
+        "log.cleaner.min.cleanable.ratio=2",
+        "ssl.endpoint.identification.algorithm=none",
+        "socket.send.buffer.bytes=100KB",
+        "num.replica.fetchers=",
+        "log.local.retention.ms=",
+        "group.share.max.size=5000",
+        "schema.registry.url=\"http://a\"",
+    };
     struct config *c = *state;
-    assert_int_equal(apply(c, "log.retention.ms=0|log.roll.hours=-1|log.roll.jitter.hours=-1|"
-                              "compression.type=none|log.cleanup.policy="),
-                     0);
-    assert_int_equal(config_number(c, CONFIG_RETENTION_MS), 0);
-    assert_int_equal(config_number(c, CONFIG_ROLL_MS), 0);
-    assert_int_equal(config_number(c, CONFIG_ROLL_JITTER_MS), 0);
-    assert_string_equal(config_text(c, CONFIG_COMPRESSION_TYPE), "producer");
+    assert_all_refused(c, WRONG, ARRAY_COUNT(WRONG));
+    assert_int_equal(apply(c, "log.cleanup.policy=|ssl.enabled.protocols=|log.retention.ms=-2"), 0);
     assert_string_equal(config_text(c, CONFIG_CLEANUP_POLICY), "");
+    assert_string_equal(config_text(c, CONFIG_SSL_PROTOCOLS), "TLSv1.2,TLSv1.3");
+    assert_int_equal(config_number(c, CONFIG_RETENTION_MS), -1);
     assert_int_equal(apply(c, "log.retention.hours=0|log.retention.minutes=-7"), 0);
     assert_int_equal(config_number(c, CONFIG_RETENTION_MS), -1);
-}
-
-CONFIG_TEST(no_size_of_a_socket_buffer_is_refused)
-{
-    static const char *const VALUES[] = {"", "100KB", "\"102400\"", "-5", "4294967296", "1 # one"};
-    struct config *c = *state;
-    char text[100];
-    FOR_EACH (value, VALUES, ARRAY_COUNT(VALUES)) {
-        snprintf(text, sizeof(text), "socket.send.buffer.bytes=%s", *value);
-        assert_int_equal(apply(c, text), 0);
-        assert_int_equal(config_number(c, CONFIG_SOCKET_SEND_BYTES), -1);
-    }
-    assert_int_equal(apply(c, "replica.socket.receive.buffer.bytes=16777216"), 0);
-    assert_int_equal(config_number(c, CONFIG_REPLICA_RECEIVE_BYTES), 16777216);
 }
 
 CONFIG_TEST(the_smaller_unit_counts_in_any_order)
