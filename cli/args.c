@@ -9,8 +9,6 @@
 #include "cli/habits.h"
 #include "cli/output/say.h"
 
-#pragma GCC diagnostic ignored "-Wmissing-field-initializers" /* must_be_whole is rare */
-
 const struct option GLOBAL_OPTIONS[] = {
     {'b', "bootstrap-server", "HOST:PORT,...",
      "any broker of the cluster (default: 127.0.0.1:9092)"},
@@ -48,29 +46,11 @@ static const struct option *find_in(const struct option *options, char letter, c
     return nullptr;
 }
 
-/* Returns the only option whose name begins like this. */
-static const struct option *find_shortened(const struct option *options, const char *name,
-                                           size_t size)
-{
-    const struct option *found = nullptr;
-    int count = 0;
-    for (; options != nullptr && options->name != nullptr; options++)
-        if (size > 0 && strncmp(options->name, name, size) == 0 && !options->must_be_whole &&
-            count++ == 0)
-            found = options;
-    return count == 1 ? found : nullptr;
-}
-
 static const struct option *find(const struct cli_command *command, char letter, const char *name,
                                  size_t size)
 {
     const struct option *found = find_in(command->options, letter, name, size);
-    if (found == nullptr)
-        found = find_in(command_shared_options(command), letter, name, size);
-    /* Scripts for backups may say --link for --link-dest. */
-    return found == nullptr && command->kind == ON_NODE
-               ? find_shortened(command->options, name, size)
-               : found;
+    return found ?: find_in(command_shared_options(command), letter, name, size);
 }
 
 static int unknown(const struct cli_command *command, const char *what, const char *word)
@@ -100,10 +80,6 @@ static int option_read(struct args *a, char **words, int count, int *i)
         if (option == nullptr)
             return unknown(a->command, "unknown option", word);
         value = word[2 + size] == '=' ? word + 3 + size : nullptr;
-        /* --accept is --accept-loss, unless a name follows. An option or a path is no name. */
-        const char *next = *i + 1 < count ? words[*i + 1] : "-";
-        if (option->must_be_whole && value == nullptr && (next[0] == '-' || strpbrk(next, "./")))
-            option = find_shortened(a->command->options, word + 2, size) ?: option;
         if (option->value == nullptr && value != nullptr)
             return say(STATUS_USAGE, "--%s takes no value", option->name);
         if (option->value != nullptr && value == nullptr && *i + 1 == count)

@@ -17,8 +17,6 @@ struct option {
     const char *name;  /* without "--"; unique in its command */
     const char *value; /* what the value is called in the help; NULL: a switch */
     const char *help;  /* unless it says "repeatable", only the last value counts */
-    /* It cannot be shortened, because scripts have shortened older options to its beginnings. */
-    bool must_be_whole;
 };
 
 enum cli_kind {

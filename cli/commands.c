@@ -4,8 +4,6 @@
 #include "cli/args.h"
 
 #pragma GCC diagnostic push
-#pragma GCC diagnostic ignored "-Wmissing-field-initializers" /* must_be_whole is rare */
-
 /* --- options of a node's commands --- */
 
 #define NODE_SET                                                                                   \
@@ -21,13 +19,11 @@ static const struct option BACKUP[] = {
     {0, "link-dest", "EARLIER_BACKUP", "hard-link the segments that this backup has already"}, {0}};
 #define STORE_CONFIG                                                                               \
     0, "store-config", "FILE", "remote.storage.* settings for the URL, such as keys"
-#define AT_TIME 0, "at", "TIME", "the last one up to then: 2026-02-14T10:30, -2h or now"
-#define OWNER   0, "owner", "NUMBER", "which of two clusters with one cluster.id"
-#define OF_CLUSTER                                                                                 \
-    0, "cluster", "ID", "which cluster, if the URL has several", .must_be_whole = true
-#define KEEP 0, "keep", "COUNT", "keep this many, and the last whole one of each history"
-#define ACCEPT_LOSS                                                                                \
-    0, "accept", "NAME,NAME", "give up what a refusal has named; repeatable", .must_be_whole = true
+#define AT_TIME     0, "at", "TIME", "the last one up to then: 2026-02-14T10:30, -2h or now"
+#define OWNER       0, "owner", "NUMBER", "which of two clusters with one cluster.id"
+#define OF_CLUSTER  0, "cluster", "ID", "which cluster, if the URL has several"
+#define KEEP        0, "keep", "COUNT", "keep this many, and the last whole one of each history"
+#define ACCEPT_LOSS 0, "accept", "NAME,NAME", "give up what a refusal has named; repeatable"
 static const struct option BACKUP_CREATE[] = {
     {KEEP},
     {0, "full", nullptr, "copy everything, also what the last backup has"},
@@ -54,16 +50,13 @@ static const struct option TOPIC_RESTORE[] = {
     {OF_CLUSTER},
     {STORE_CONFIG},
     {OWNER},
-    {0, "skip-damaged", nullptr, "the same as --accept damaged"},
-    {0, "uncut", nullptr, "the same as --accept open-transactions"},
     {0}};
 static const struct option RESTORE[] = {
     {AT_TIME},
     {0, "dry-run", nullptr, "read everything, and only say what would come back"},
-    {0, "brokers", "ID,ID", "all brokers of the new cluster, if it has other ones",
-     .must_be_whole = true},
+    {0, "brokers", "ID,ID", "all brokers of the new cluster, if it has other ones"},
     {0, "nodes", "ID,ID", "restore on these nodes; the first gets the metadata"},
-    {0, "keep-records", "TOPIC,TOPIC", "give these topics retention.ms=-1", .must_be_whole = true},
+    {0, "keep-records", "TOPIC,TOPIC", "give these topics retention.ms=-1"},
     {ACCEPT_LOSS},
     {0, "read-only", nullptr, "rehearse: the cluster never writes to the store of tiered topics"},
     {OF_CLUSTER},
@@ -71,12 +64,6 @@ static const struct option RESTORE[] = {
     {OWNER},
     {0, "first", "BACKUP", "the node's backup that began first; the same on all nodes"},
     {0, "with", "BACKUP", "the backup of another node; repeatable"},
-    {0, "skip-damaged", nullptr, "the same as --accept damaged"},
-    {0, "accept-loss", nullptr, "the same as --accept newer-records"},
-    {0, "store-lost", nullptr, "the same as --accept lost-store"},
-    {0, "take-store", nullptr, "the same as --accept running-cluster"},
-    {0, "uncut", nullptr, "the same as --accept open-transactions"},
-    {0, "uncut-compacted", nullptr, "the same as --accept compacted-transactions"},
     {0}};
 static const struct option TIER_VERIFY[] = {
     {0, "read", nullptr, "also download each object, and check its checksums"}, {0}};

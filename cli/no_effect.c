@@ -28,7 +28,6 @@ static const struct rule {
     {"mirror", "from", "from-source", nullptr},
     {"mirror", "max-age", "accept", nullptr},
     {"mirror", "replace", nullptr, "from from-source"},
-    {"restore", "uncut-compacted", "uncut", nullptr},
     {"dump", "bootstrap-server tls ca cert key user", nullptr, nullptr},
     {"kafka-topics", "topic", "topic-id", nullptr},
     {"kafka-topics", "exclude-internal", "create", nullptr},

@@ -40,13 +40,12 @@ int store_time_read(const struct args *a, const char *option, int64_t *ms)
 }
 
 static const struct loss {
-    const char *name, *older_option;
+    const char *name;
     bool of_topic; /* `millrace topic restore` has it, too */
-} LOSSES[] = {
-    {"damaged", "skip-damaged", true},        {"incomplete", nullptr, true},
-    {"open-transactions", "uncut", true},     {"newer-records", "accept-loss", false},
-    {"lost-store", "store-lost", false},      {"unchecked-store", nullptr, false},
-    {"running-cluster", "take-store", false}, {"compacted-transactions", "uncut-compacted", false}};
+} LOSSES[] = {{"damaged", true},           {"incomplete", true},
+              {"open-transactions", true}, {"newer-records", false},
+              {"lost-store", false},       {"unchecked-store", false},
+              {"running-cluster", false},  {"compacted-transactions", false}};
 
 bool restore_accepts(const struct args *a, const char *name)
 {
@@ -55,9 +54,6 @@ bool restore_accepts(const struct args *a, const char *name)
         for (struct slice rest = slice_from_text(list), word; names_next(&rest, &word);)
             if (slice_equals_text(word, name))
                 return true;
-    FOR_EACH (loss, LOSSES, ARRAY_COUNT(LOSSES))
-        if (strcmp(loss->name, name) == 0 && loss->older_option != nullptr)
-            return arg(a, loss->older_option) != nullptr;
     return false;
 }
 

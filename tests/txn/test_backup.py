@@ -113,7 +113,7 @@ def test_cut_does_not_take_the_only_value_of_a_compacted_key(alone, tmp_path):
         return millrace("restore", cluster, 1, late, *words, status=status)
 
     assert "state-0 was compacted during the backup" in restore_with(status=1)
-    assert "state-0 stays whole" in restore_with("--uncut-compacted")
+    assert "state-0 stays whole" in restore_with("--accept=compacted-transactions")
     cluster.start(1)
     assert read_all(cluster, "state", 1)[0][0] == "2" * 600_000
     for file in segments:  # a compaction long ago cannot have used the newer records

@@ -246,7 +246,8 @@ def test_a_backup_and_a_restore_show_progress_on_a_terminal(make_cluster, tmp_pa
     file = cluster.dir / "node-1/server.properties"
     client(cluster)("produce", cluster.create_topic("orders", 1, 1), stdin="one\n")
     said = run("backup", file, tmp_path / "piped").replace("piped", "shown")
-    bars, stays = on_terminal("backup", file, tmp_path / "shown", "--link", tmp_path / "piped")
+    bars, stays = on_terminal("backup", file, tmp_path / "shown",
+                              "--link-dest", tmp_path / "piped")
     assert "orders-0" in bars[0] and stays == said.splitlines()
     bars, stays = on_terminal("backup", "verify", tmp_path / "shown")
     assert "orders-0" in bars[0]

@@ -139,7 +139,7 @@ def test_a_bad_bit_costs_only_its_own_records_and_no_later_night(make_cluster, t
     assert values_of(cluster, "whole") == [[*first, *lost, b"committed"]]
 
     assert "--accept damaged" in said("backup", "verify", copy, status=1)
-    said("topic", "restore", "t", copy, "--skip-damaged", "--as", "u", "-b", cluster.bootstrap())
+    said("topic", "restore", "t", copy, "--accept=damaged", "--as", "u", "-b", cluster.bootstrap())
     assert values_of(cluster, "u") == [[*first, b"committed"]]
     assert "t-0 gives up the offsets 6 to 16" in come_back(cluster, copy, "--accept", "damaged")
     assert values_of(cluster, "t") == [[*first, b"committed"]]
@@ -411,9 +411,8 @@ def test_fewer_or_other_brokers_serve_at_once(make_cluster, tmp_path):
     lose_everything(lost)
     assert "--brokers" in millrace("restore", lost, 2, url, status=1)
     assert "not one of" in millrace("restore", lost, 2, url, "--accept", "all", status=1)
-    for short in "--accept", "--acc":  # of --accept-loss
-        assert "not one of" in millrace("restore", lost, 2, url, short, "--accept=all", status=1)
-    assert "bad configuration" in said("restore", "--accept", "/dev/null", url, status=1)
+    assert "Use --accept newer-records" in millrace("restore", lost, 2, url, "--accept-loss",
+                                                    status=2)
     millrace("restore", lost, 2, url, "--brokers", "2,3")
     for node in 2, 3:
         lost.start(node)

@@ -227,7 +227,7 @@ def test_a_restore_takes_what_is_newer_in_the_tier_or_says_what_it_gives_up(make
                                                              tmp_path / "of-node")
     lose_everything(cluster)
     assert "newer than the backup" in millrace("restore", cluster, 1, url, status=1)
-    millrace("restore", cluster, 1, url, "--accept-loss")
+    millrace("restore", cluster, 1, url, "--accept=newer-records")
     assert not (cluster.data(1) / "t-0" / f"{0:020}.log").exists()
     cluster.start(1)
     assert values_of(cluster, "t") == [values] and values_of(cluster, "plain") == [plain]
@@ -235,7 +235,7 @@ def test_a_restore_takes_what_is_newer_in_the_tier_or_says_what_it_gives_up(make
     lose_everything(cluster)
     shutil.rmtree(store)
     assert "--accept lost-store" in millrace("restore", cluster, 1, url, status=1)
-    come_back(cluster, url, "--accept-loss")
+    come_back(cluster, url, "--accept=newer-records")
     until(lambda: tier.offset("t", EARLIEST_LOCAL).offset == 100, what="uploads to a new store")
     assert values_of(cluster, "t") == [values[:100]]
 
@@ -318,7 +318,7 @@ def test_topics_that_were_deleted_tiered_or_made_around_a_backup(make_cluster, t
     tier.await_only_in_store("later", 5)
     assert "gives up 1 partitions" in millrace("restore", cluster, 1, url, "--dry-run", status=1)
     assert "deleted cannot be undeleted" in told
-    come_back(cluster, url, "--accept-loss")
+    come_back(cluster, url, "--accept=newer-records")
     assert values_of(cluster, "t") == [values]
 
 
@@ -334,7 +334,7 @@ def test_all_restored_nodes_use_the_store_or_none(make_cluster, tmp_path):
         assert "on all of" in millrace("restore", cluster, 1, *words, "--at", "now", status=1)
     assert "another time" in millrace("restore", cluster, 1, *words, "--at=-1s", status=1)
     for node in cluster.ids():
-        millrace("restore", cluster, node, *words, "--store-lost")
+        millrace("restore", cluster, node, *words, "--accept=lost-store")
     shutil.rmtree(tier.store)
     cluster.start(1)
     cluster.up_again()

@@ -48,7 +48,7 @@ def test_an_earlier_point_undoes_a_mistake_and_stands_in_for_a_damaged_one(make,
     newest = files(store, ".point")[-1]
     newest.write_bytes(newest.read_bytes()[:-8] + bytes(8))
     assert "the one before it" in restore(cluster, store, status=1)
-    assert "other comes back" in restore(cluster, store, "--skip-damaged", "--dry-run")
+    assert "other comes back" in restore(cluster, store, "--accept=damaged", "--dry-run")
     restore(cluster, store, "--at", before)
     cluster.start(1)
     assert values_of(cluster, "t") == [values] and values_of(cluster, "other") == [other[:5]]

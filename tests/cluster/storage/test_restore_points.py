@@ -273,7 +273,7 @@ def test_damage_and_wrong_keys_are_named(make, store):
             store.write(key, data.replace(b"the last one", b"the lost one"))
     assert "lacks records of t-0" in restore(cluster, store, status=1)
     shutil.rmtree(cluster.data(1))
-    restore(cluster, store, "--skip-damaged")
+    restore(cluster, store, "--accept=damaged")
     cluster.start(1)
     kept, = values_of(cluster, "t")
     assert len(kept) >= 45 and kept == values[:len(kept)]
@@ -325,7 +325,7 @@ def test_a_queue_that_has_lost_its_state_skips_no_job(make, store, tmp_path):
     millrace("backup", cluster, 1, tmp_path / "backup")
     for segment in tmp_path.glob("backup/__millrace_queues-*/*.log"):
         segment.write_bytes(b"")
-    for words in [store.settings["remote_storage_url"]], [tmp_path / "backup", "--skip-damaged"]:
+    for words in [store.settings["remote_storage_url"]], [tmp_path / "backup", "--accept=damaged"]:
         lose_everything(cluster)
         millrace("restore", cluster, 1, *words)
         cluster.start(1)
@@ -356,7 +356,7 @@ def test_a_restore_is_taken_back_by_deleting_its_mark(make, store):
     await_point(real)
     trial, former = elsewhere(make, 1), store.keys()
     assert "still runs" in restore(trial, store, status=1)
-    restore(trial, store, "--take-store")
+    restore(trial, store, "--accept=running-cluster")
     trial.start(1)
     await_point(trial)
     until(lambda: "restored elsewhere" in real.log(1), what="its refusal to delete")

@@ -47,7 +47,7 @@ def test_a_backup_and_the_store_have_all_and_the_former_cluster_destroys_nothing
     lines = properties.read_text().replace("unused", "store").splitlines()
     properties.write_text("".join(f"{line}\n" for line in lines if "cluster.id" not in line))
     new.nodes.settings["remote.storage.url"] = f"file://{new.store}"
-    backups.millrace("restore", new.nodes, 1, tmp_path / "backup", "--take-store")
+    backups.millrace("restore", new.nodes, 1, tmp_path / "backup", "--accept=running-cluster")
     new.nodes.start(1)
     values += new.fill(topic, 30)
     new.await_only_in_store(topic, 130)
