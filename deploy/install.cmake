@@ -40,28 +40,6 @@ install(DIRECTORY docs deploy DESTINATION ${CMAKE_INSTALL_DOCDIR} FILES_MATCHING
   REGEX "\\.(md|svg|webp|properties|json|ya?ml)$"
   REGEX "/deploy/(debian|helm|image|__pycache__)$" EXCLUDE)
 install(DIRECTORY deploy/helm DESTINATION ${CMAKE_INSTALL_DOCDIR}/deploy)
-# Released versions installed these pages. Each path now has one line that leads to the new place.
-set(MOVED ${CMAKE_BINARY_DIR}/moved-pages)
-function(moved_to page)
-  foreach(former ${ARGN})
-    file(WRITE ${MOVED}/${former} "This page is now part of [${page}](${page}).\n")
-  endforeach()
-endfunction()
-moved_to(authentication.md kerberos.md logins.md providers.md)
-moved_to(backup.md undelete.md)
-moved_to(recovery.md clocks.md demotion.md)
-moved_to(schemas.md validation.md)
-moved_to(migration.md moving-schemas.md)
-moved_to(monitoring.md events.md)
-install(DIRECTORY ${MOVED}/ DESTINATION ${CMAKE_INSTALL_DOCDIR}/docs)
-# Released versions installed these below deploy/, so those paths lead to them.
-set(LINKS ${CMAKE_BINARY_DIR}/doc-links)
-file(MAKE_DIRECTORY ${LINKS})
-foreach(name backup.md cli.md config.md console.md container.md differences.md events.md
-        monitoring.md operations.md security.md screenshots)
-  file(CREATE_LINK ../docs/${name} ${LINKS}/${name} SYMBOLIC)
-endforeach()
-install(DIRECTORY ${LINKS}/ DESTINATION ${CMAKE_INSTALL_DOCDIR}/deploy)
 install(DIRECTORY deploy/config DESTINATION ${CMAKE_INSTALL_DOCDIR}/examples)
 install(FILES web/vendor/LICENSE RENAME console
   DESTINATION ${CMAKE_INSTALL_DOCDIR}/licenses)

@@ -91,12 +91,6 @@ class Packages(unittest.TestCase):
             self.assertIn("__complete", (share / name).read_text())
         for page in (TOP / "docs").rglob("*"):
             self.assertTrue((share / "doc/millrace" / page.relative_to(TOP)).exists(), page)
-        for released in ("clocks", "decoding", "demotion", "events", "kerberos", "logins", "moving",
-                         "moving-schemas", "node-backups", "providers", "undelete", "validation"):
-            line = (share / f"doc/millrace/docs/{released}.md").read_text()
-            self.assertTrue((TOP / "docs" / re.search(r"\]\(([\w.]+)", line)[1]).exists(), line)
-        for released in ("README.md", "operations.md", "security.md", "screenshots"):
-            self.assertTrue((share / "doc/millrace/deploy" / released).exists(), released)
 
     @unittest.skipUnless(platform.machine() == "x86_64", "it reads the instructions of x86-64")
     def test_the_packaged_program_is_hardened(self):
