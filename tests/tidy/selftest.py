@@ -112,6 +112,12 @@ CASES = [ # check, findings, files
     ("subsystems", 1, {"broker/observe/why/a.c": c("bool b = topic_is_tiered(t);")}),
     ("subsystems", 0, {"broker/observe/why/a.c": c("int frontier; /* of a tier */"),
                        "broker/handlers/a.c": c("void *t = n->subsystems.tier;")}),
+    ("levels", 1, {"broker/a.c": c("bool b = level_of(img) >= 5;")}),
+    ("levels", 1, {"broker/a.c": c('#include "coord/image/level_history.h"')}),
+    ("levels", 0, {"coord/metadata/a.c": c('#include "coord/image/level_history.h"')}),
+    ("levels", 1, {"proto/level_floor.h": c("constexpr int LEVEL_FLOOR = 6;"),
+                   "coord/image/level.h": c("constexpr int LEVEL_A = 6;\n"
+                                            "constexpr int LEVEL_B = 7;")}),
     ("banned_calls", 1, {"proto/a.c": c("void f(void) { strcpy(a, b); }")}),
     ("banned_calls", 1, {"proto/a.c": c("void f(void) { snprintf(a, 1, b); sprintf (a, b); }")}),
     ("banned_calls", 1, {"coord/a.c": c("void *f(void) { return malloc(1); }")}),

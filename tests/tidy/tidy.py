@@ -342,6 +342,31 @@ def banned_calls(tree):
                 yield path, number, f"{match.group(1)}() in a pure module"
 
 
+STATE_MACHINE = re.compile(r"coord/metadata/|coord/image/(demotion|min_isr|move_end)\.c$|"
+                           r"coord/controller/controller\.c$")  # it fences below the floor
+
+
+@check
+def levels(tree):
+    """Only the state machine knows the levels up to the floor, and no new gate is that low."""
+    def numbers(path):
+        found = (re.match(r"constexpr int (LEVEL_\w+) = (\d+);", line)
+                 for _, line in (tree.lines(path) if path in files else ()))
+        return {match[1]: int(match[2]) for match in found if match}
+
+    files = set(tree.c_files(*SOURCE_FOLDERS))
+    floor = numbers("proto/level_floor.h").get("LEVEL_FLOOR", 0)
+    for name, level in numbers("coord/image/level.h").items():
+        if level <= floor and name != "LEVEL_FIRST":
+            yield "coord/image/level.h", 1, f"{name} is not above the floor"
+    for path in sorted(files):
+        for number, line in tree.lines(path):
+            if '#include "coord/image/level_history.h"' in line and not STATE_MACHINE.match(path):
+                yield path, number, "only the state machine may know the levels up to the floor"
+            if re.search(r"level_of\([^()]*\) *[<>=!]+ *\d", line):
+                yield path, number, "a level needs a name in coord/image/level.h"
+
+
 @check
 def atomic_indexes(tree):
     """gcc reads an atomic field that is a whole subscript as a plain one, which is a data race."""
