@@ -43,7 +43,7 @@ LONG = {
        (1, f"MILLRACE_CASES=^{stop}:.*:{order} cluster/run -q test_every_file.py")
        for stop, order in (("killed", 123), ("stopped", 231))},
     "harms_all": (1, "harms/run --jobs 3"),
-    "upgrade_long": (1, "MILLRACE_ROUNDS=1 upgrade/run -q test_closing.py test_upgrade.py"),
+    "upgrade_long": (1, "MILLRACE_ROUNDS=1 upgrade/run -q test_closing.py"),
     # Tests of the tests.
     "world_mutants": (1, f"MILLRACE_MUTANTS={MUTANTS} world/selftests/run -q test_mutants.py"),
     "world_release": (1, "world/selftests/run -q test_release.py"),

@@ -5,6 +5,7 @@ import subprocess
 
 HERE = pathlib.Path(__file__).resolve().parent
 RELEASES = (HERE / "before").read_text().split()  # the newest first
+LAST, *OLDER = RELEASES  # only the last one runs beside today's version
 # The second release brought the client's commands and backups, the third the journal and tiers.
 FIRST, SECOND, THIRD = RELEASES[:-4:-1]
 UPGRADING = " ".join((HERE.parents[1] / "docs/upgrading.md").read_text().split())

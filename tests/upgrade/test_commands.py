@@ -1,5 +1,5 @@
-"""Command lines run with each release, against its own server and against today's. What worked goes
-on working with today's program, unless docs/upgrading.md names the change."""
+"""Command lines run with the last release, against its own server and against today's. What worked
+goes on working with today's program."""
 import collections
 import itertools
 import os
@@ -12,7 +12,7 @@ from cluster_fixtures import clusters
 from commands import BINARY
 from millrace_cluster import ROOT, SLOWER
 from raw import api, records
-from releases import RELEASES, SECOND, UPGRADING, output, server, short, since
+from releases import LAST, output, server
 
 TOOLS = ["topics", "configs", "consumer-groups", "console-consumer", "console-producer"]
 # Each line has a topic $T of its own, with the records a, b and c. $FILE is the node's file.
@@ -38,7 +38,7 @@ KEPT = [
     "m topic delete $T --yes >/dev/null; m topic list $T --json",
     "m group list >/dev/null", "echo password | m user create $T >/dev/null",
     "m cluster status >/dev/null", "m events >/dev/null", "m why topic $T >/dev/null",
-    *(f"m cluster upgrade {to} --yes >/dev/null" for to in ("", "--to 4", "--to 5")),
+    "m cluster upgrade --yes >/dev/null",
     "m cluster verify >/dev/null", "m transaction list >/dev/null",
     "k topics --list --topic $T", "k console-consumer --topic $T --from-beginning --max-messages 3",
     "echo d | k console-producer --topic $T" + SHOW, RESET + " --to-earliest >/dev/null",
@@ -58,27 +58,10 @@ WARNED = {
     "m produce $T-b --json; m consume $T-b -e": 'another "topic"',
     "echo d | m produce $T -H a:b; m consume $T -e -f '%h\\n'": "Write a=b",
     "KAFKA_INTER_BROKER_USER=admin " + IMAGE: "KAFKA_INTER_BROKER_PASSWORD",
-    "KAFKA_CLIENT_USERS=ann " + IMAGE: "KAFKA_CLIENT_PASSWORDS",
-    "millrace config $FILE --set log.local.retention.ms= >/dev/null": "log.local.retention.ms"}
+    "KAFKA_CLIENT_USERS=ann " + IMAGE: "KAFKA_CLIENT_PASSWORDS"}
 
 DELETE = ("m topic create $T.log $T-log >/dev/null; k topics --delete --topic $T.log >/dev/null; "
           "k topics --list | grep ^$T")
-# These differ from some release, and docs/upgrading.md has these words.
-CHANGED = {
-    DELETE: "`app-log`",
-    RESET + " --to-offset -1 >/dev/null; m consume $T -g $T -e": "`--to-offset -1`",
-    RESET + " --shift-by 1 >/dev/null": "`--shift-by`",
-    "printf 'k\\tv\\n' | k console-producer --topic $T --property parse.key=true "
-    "--property 'key.separator=\\t'" + SHOW: "`key.separator=\\t`",
-    "echo d | k console-producer --topic $T --producer-property acks=2": "`acks`",
-    "m consume $T -g $T -e -X auto.offset.reset=first": "`auto.offset.reset`",
-    "k consumer-groups --describe --group $T >/dev/null": "missing group",
-    "k topics --create --topic $T-b": "print what Kafka's tools print",
-    """echo '{"value":"x","partition":7}' | m produce $T --json""": "obeys `partition`",
-    """echo '{"value":"x","colour":1}' | m produce $T --json""": "unknown members",
-    """echo '{"key":"x"}' | m produce $T --json""": "missing `value`",
-    """echo '{"value":"x","timestamp":1700000000}' | m produce $T --json""": "in seconds",
-    "millrace config | grep num.flush.threads": "`num.flush.threads`"}
 
 Result = collections.namedtuple("Result", "status printed")
 
@@ -88,7 +71,7 @@ def run(request, tmp_path_factory):
     """run(line, release, against) returns its result and its standard error. `release` is the
     program, and `against` the server. Both are today's unless they are given."""
     folder, numbers = tmp_path_factory.mktemp("commands"), itertools.count(1000)
-    for release in "today", *RELEASES:
+    for release in "today", LAST:
         home, today = folder / release, release == "today"
         home.mkdir()
         for name in "millrace", *(f"kafka-{tool}" for tool in TOOLS):
@@ -114,7 +97,7 @@ def run(request, tmp_path_factory):
     made, now_ms = clusters(folder, lambda: request.session.testsfailed), records.now_ms()
     try:
         make = next(made)
-        nodes = {name: make(0, group_initial_rebalance_delay_ms=0) for name in ("today", *RELEASES)}
+        nodes = {name: make(0, group_initial_rebalance_delay_ms=0) for name in ("today", LAST)}
         for name, cluster in nodes.items():
             cluster.run("up", 1, env={"MILLRACE": str((folder / name / "millrace").resolve())})
         yield run_line
@@ -124,20 +107,12 @@ def run(request, tmp_path_factory):
 
 @pytest.mark.parametrize("line", [*KEPT, *WARNED])
 def test_what_worked_with_a_release_works_and_prints_the_same(run, line):
-    before = {f"{short(release)} against {short(against)}": run(line, release, against)
-              for release in RELEASES for against in (release, "today")}
+    before = {against: run(line, LAST, against) for against in (LAST, "today")}
     worked = {pair: result for pair, (result, _) in before.items() if result.status == 0}
     assert worked, f"the line proves nothing: {before}"
     today, said = run(line)
     assert worked == dict.fromkeys(worked, today), said
     assert WARNED.get(line, "") in said
-
-
-@pytest.mark.parametrize("line", CHANGED)
-def test_the_manual_names_what_has_changed(run, line):
-    today = run(line)[0]
-    assert any(run(line, release)[0] != today for release in reversed(since(SECOND)))
-    assert CHANGED[line] in UPGRADING
 
 
 def test_each_further_topic_that_an_expression_deletes_is_named(run):

@@ -6,7 +6,7 @@ import pytest
 from commands import BINARY, run_at
 from millrace_cluster import until
 from ports import port_block
-from releases import RELEASES, server
+from releases import LAST, OLDER, server
 
 VOTERS, BROKER = (1, 2, 3), 4
 
@@ -28,7 +28,11 @@ class Nodes:
         file.write_text(f"node.id={node}\nprocess.roles={'broker' if clients else 'controller'}\n"
                         f"listeners={clients}CONTROLLER://127.0.0.1:{self.port + 1000 + node}\n"
                         f"controller.quorum.voters={voters}\nlog.dirs={self.folder}/{node}\n")
-        self.processes[node] = subprocess.Popen([program, "server", file])
+        with open(self.folder / f"{node}.log", "w", encoding="utf-8") as log:
+            self.processes[node] = subprocess.Popen([program, "server", file], stderr=log)
+
+    def log(self, node):
+        return (self.folder / f"{node}.log").read_text()
 
     def cluster(self, *words):
         return run_at(f"127.0.0.1:{self.port}", "cluster", *words)
@@ -48,7 +52,7 @@ def nodes(tmp_path):
 
 def test_the_level_is_not_raised_beside_an_old_controller(nodes):
     for node in VOTERS:
-        nodes.start(node, server(RELEASES[0]))
+        nodes.start(node, server(LAST))
     nodes.start(BROKER, BINARY)
     for node in 1, 2:
         nodes.await_all()
@@ -59,3 +63,17 @@ def test_the_level_is_not_raised_beside_an_old_controller(nodes):
     nodes.start(3, BINARY)
     nodes.await_all()
     assert "raised millrace.version" in nodes.cluster("upgrade", "--yes").stdout
+
+
+def test_the_floor_is_not_reached_beside_an_older_controller(nodes):
+    for node in *VOTERS, BROKER:
+        nodes.start(node, server(OLDER[0]))
+    until(lambda: " started " in nodes.log(BROKER), what="the old broker")
+    for node in 1, 2, BROKER:
+        nodes.start(node, BINARY)
+    for node in 1, BROKER:
+        until(lambda node=node: "Node 3 knows the levels only up to" in nodes.log(node))
+        assert " started " not in nodes.log(node)
+    assert nodes.processes[3].poll() is None
+    nodes.start(3, BINARY)
+    nodes.await_all()

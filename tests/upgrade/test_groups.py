@@ -1,13 +1,11 @@
 """A release reads the groups that today's coordinator has stored, and the other way round."""
-import pytest
 from messages import ask
 from millrace_cluster import until
-from releases import THIRD, server, short, since
+from releases import LAST, server
 
 
-@pytest.mark.parametrize("release", since(THIRD), ids=short)
-def test_a_share_group_that_awaits_a_topic_keeps_its_member(make_cluster, release):
-    before = {"MILLRACE": server(release)}
+def test_a_share_group_that_awaits_a_topic_keeps_its_member(make_cluster):
+    before = {"MILLRACE": server(LAST)}
     cluster = make_cluster(0)
     cluster.run("up", 1, env=before)
 

@@ -13,6 +13,6 @@ def test_cluster_that_grew_before_the_upgrade_gets_three_voters(make_cluster, re
     cluster.run("up", 1, env=old)
     name_three_voters(cluster)
     cluster.run("up", env=old)
-    cluster.stop(1)
-    cluster.start(1)
+    cluster.run("down")
+    cluster.up_again()
     await_voters(cluster, {1, 2, 3})

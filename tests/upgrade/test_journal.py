@@ -1,16 +1,12 @@
-"""No release opens a folder that relies on today's journal, and today's version replays theirs."""
+"""Today's version replays the journals of all releases, and the last release replays today's."""
 import time
 
 import pytest
 from load import Load, check_history, read_all
-from millrace_cluster import ScriptFailed, until
-from releases import RELEASES, THIRD, server, short, since
+from millrace_cluster import until
+from releases import LAST, THIRD, server, short, since
 
 PARTITIONS = 4
-
-
-def logs_of(cluster):
-    return {path: path.read_bytes() for path in cluster.data(1).glob("orders-*/*")}
 
 
 def crash_under_load(cluster, topic):
@@ -41,23 +37,13 @@ def test_a_journal_that_a_release_left_in_a_crash_is_replayed(make_cluster, rele
     check_history(load.acks, read_all(cluster.bootstrap(), topic, PARTITIONS))
 
 
-@pytest.mark.parametrize("release", RELEASES, ids=short)
-def test_going_back_after_a_crash_loses_nothing(make_cluster, release):
-    before = {"MILLRACE": server(release)}
+def test_going_back_after_a_crash_loses_nothing(make_cluster):
+    before = {"MILLRACE": server(LAST)}
     cluster = make_cluster(0)
     cluster.run("up", 1, env=before)
     topic = cluster.create_topic("orders", PARTITIONS, replicas=1)
     cluster.stop(1)
     cluster.start(1)
     load = crash_under_load(cluster, topic)
-    logs = logs_of(cluster)
-    if release in RELEASES[-4:]:  # later ones have today's journal
-        with pytest.raises(ScriptFailed):
-            cluster.start(1, env=before)
-        assert ("a journal is from a later version" if release in since(THIRD)
-                else "start the newer version, and stop it cleanly") in cluster.log(1)
-        assert logs_of(cluster) == logs
-        cluster.start(1)
-        cluster.stop(1)
     cluster.start(1, env=before)
     check_history(load.acks, read_all(cluster.bootstrap(), topic, PARTITIONS))

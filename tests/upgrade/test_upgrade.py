@@ -1,6 +1,6 @@
-"""A cluster of each released version is upgraded node by node under load, rolled back, and upgraded
-again. While both versions run, they must derive the same metadata from the same log."""
-import os
+"""A cluster of the last release is upgraded node by node under load, rolled back, and upgraded
+again. While both versions run, they must derive the same metadata from the same log. The folders of
+every release open."""
 import subprocess
 import time
 
@@ -17,14 +17,11 @@ from millrace_cluster import SLOWER, ScriptFailed, until
 from queue_member import ACCEPT, Queue
 from raw import api, wire
 from raw.wire import Reader, Writer
-from releases import RELEASES, SECOND, THIRD, server, short
+from releases import LAST, RELEASES, server, short
 from same_metadata import assert_same_metadata
 
 LEVEL = "millrace.version"
-USERS_AND_EVENTS = 3  # the first level whose software has them, and the console
-QUEUES = 4  # the same for queues, and for the operator's commands without a node's file
-VALIDATION = 5
-UNSUPPORTED_VERSION, INVALID_UPDATE_VERSION = 35, 95
+INVALID_UPDATE_VERSION = 95
 
 
 class Admin:
@@ -92,32 +89,15 @@ def raise_level(cluster, level):
     return (r.i32(), r.i16())[1]
 
 
-def set_password(cluster):
-    """Returns the error code. Users need the level USERS_AND_EVENTS."""
-    with cluster.connect(1) as conn:
-        answer = ask(conn, "AlterUserScramCredentials", 0, upsertions=[
-            {"name": "alice", "mechanism": 1, "iterations": 4096, "salt": b"salt",
-             "salted_password": bytes(32)}])
-    return answer["results"][0]["error_code"]
-
-
-def is_first_release(cluster, node):
-    return levels(cluster, node)[0] < USERS_AND_EVENTS
-
-
 def check_events(cluster, new, old):
-    """ListEvents reports a node without events as unavailable, and does not query it."""
     with cluster.connect(new) as conn:
         told = ask(conn, "ListEvents", 0)
-    assert told["events"] and (old in told["unavailable"]) == is_first_release(cluster, old)
-    assert "key 20009" not in cluster.log(old)
+    assert told["events"] and old not in told["unavailable"]
 
 
 def check_console(cluster, new, old):
-    """The console also skips such a node and shows no figures for it."""
     sizes = {broker["id"]: broker["size_bytes"] for broker in Api(cluster, new).all("brokers")}
-    assert sizes[new] > 0 and (sizes[old] is None) == is_first_release(cluster, old)
-    assert "key 20020" not in cluster.log(old)
+    assert sizes[new] > 0 and sizes[old] > 0
 
 
 def go_over(cluster, topic, load, admin, env):
@@ -135,50 +115,39 @@ def go_over(cluster, topic, load, admin, env):
             check_console(cluster, new, old)
 
 
-@pytest.fixture(params=RELEASES, ids=short)
-def before(request):
-    """The environment that starts nodes of a released version."""
-    return {"MILLRACE": server(request.param)}
-
-
-@pytest.fixture
-def old_cluster(make_cluster, before):
-    cluster = make_cluster(0)
-    cluster.run("up", 3, env=before)
+def cluster_of(make_cluster, release, count=3, **settings):
+    cluster = make_cluster(0, **settings)
+    cluster.run("up", count, env={"MILLRACE": server(release)})
     type(cluster).live_ones.append(cluster)
     return cluster
 
 
-# The levels of the second and third release lie between two that are always tested.
-@pytest.mark.parametrize("before", [release for release in RELEASES
-                                    if release not in (SECOND, THIRD)
-                                    or "MILLRACE_ROUNDS" in os.environ], ids=short, indirect=True)
-def test_c70_an_upgrade_node_by_node_and_back_loses_nothing(old_cluster, before):
-    cluster = old_cluster
+def test_c70_an_upgrade_node_by_node_and_back_loses_nothing(make_cluster):
+    cluster, before = cluster_of(make_cluster, LAST), {"MILLRACE": server(LAST)}
     topic = cluster.create_topic("loaded", 6, min_insync_replicas="2")
     admin = Admin(cluster)
     admin.act()
     with Load(cluster.bootstrap(), topic, 6, rate=200) as load:
         load.await_acks()
-        go_over(cluster, topic, load, admin, None)
-        # Otherwise only one node goes back, in check_raise().
-        if before["MILLRACE"] == server(RELEASES[0]) or "MILLRACE_ROUNDS" in os.environ:
-            go_over(cluster, topic, load, admin, before)
-            go_over(cluster, topic, load, admin, None)
+        for env in None, before, None:
+            go_over(cluster, topic, load, admin, env)
     assert load.fatal is None and not load.failures
     check_history(load.acks, read_all(cluster.bootstrap(), topic, 6))
     check_raise(cluster, before)
 
 
-def test_all_that_a_release_wrote_is_there_after_a_crash_of_all_nodes(old_cluster):
-    cluster = old_cluster
+@pytest.mark.parametrize("end", ["stop", "crash"])
+@pytest.mark.parametrize("release", RELEASES, ids=short)
+def test_all_that_a_release_wrote_is_there_after_all_nodes_have_ended(make_cluster, release, end):
+    cluster = cluster_of(make_cluster, release)
     topic = cluster.create_topic("loaded", 6, min_insync_replicas="2", segment_ms="200")
     made = Admin(cluster).act()
     with Load(cluster.bootstrap(), topic, 6, rate=500) as load:
         until(lambda: len(list(cluster.data(1).glob(f"{topic}-0/*.log"))) > 2, what="segments")
     for node in cluster.ids():
-        cluster.kill(node)
+        (cluster.kill if end == "crash" else cluster.stop)(node)
     cluster.up_again()
+    assert levels(cluster, 1)[1] == levels(cluster, 1)[0] - 1
     cluster.await_isr(topic, 3)
     cluster.await_isr(made, 3)
     check_history(load.acks, read_all(cluster.bootstrap(), topic, 6))
@@ -204,36 +173,21 @@ def operate(cluster, node, *words, status=0):
 
 
 def check_command_line(cluster, old):
-    """Below the level QUEUES, a broker serves the operator's commands only with its file."""
     until(lambda: cluster.active(old) == cluster.active(1) == {1, 2, 3}, what="all brokers")
-    if levels(cluster, old)[0] >= QUEUES:
-        operate(cluster, old, "restart-check", "1", "--wait")
-        assert "42" in operate(cluster, old, "sql", "SELECT 6 * 7")
-    else:
-        for words in (("status", "--full"), ("restart-check", "1"), ("drain", "1"),
-                      ("sql", "SELECT 1")):
-            assert "older Millrace" in operate(cluster, old, *words, status=1)
+    operate(cluster, old, "restart-check", "1", "--wait")
+    assert "42" in operate(cluster, old, "sql", "SELECT 6 * 7")
     for node in 1, old:
         assert f"broker {old} knows" in operate(cluster, node, "upgrade", "--yes", status=1)
     assert command(cluster, "restart-check", "--wait", through=old).returncode == 0
 
 
 def check_raise(cluster, before):
-    """Raises the level, if there is a higher one. It cannot be lowered again, and the old software
-    refuses to start."""
+    """The level cannot be lowered again, and the old software refuses to start."""
     known, used = levels(cluster, 1)
-    if known == used:
-        return
-    assert set_password(cluster) == (UNSUPPORTED_VERSION if used < USERS_AND_EVENTS else 0)
     cluster.stop(3)
     cluster.start(3, env=before)
     assert raise_level(cluster, known) == INVALID_UPDATE_VERSION
     check_command_line(cluster, old=3)
-    if used < QUEUES:
-        check_no_queues(cluster)
-    if used < VALIDATION:
-        with pytest.raises(AssertionError, match="validation needs millrace.version"):
-            cluster.create_topic("checked", replicas=1, confluent_value_schema_validation="true")
     cluster.stop(3)
     cluster.start(3)
     until(lambda: cluster.active(1) == {1, 2, 3}, what="all brokers")
@@ -242,25 +196,12 @@ def check_raise(cluster, before):
     assert levels(cluster, 1)[1] == used
     operate(cluster, 1, "upgrade", "--yes")
     until(lambda: levels(cluster, 3)[1] == known, what="the new level everywhere")
-    assert set_password(cluster) == 0
     assert raise_level(cluster, used) == INVALID_UPDATE_VERSION
     cluster.stop(3)
     with pytest.raises(ScriptFailed, match="needs newer software"):
         cluster.start(3, env=before)
     cluster.start(3)
     check_queue(cluster)
-
-
-def check_no_queues(cluster):
-    """An older broker could not read such groups."""
-    with cluster.connect(1) as conn:
-        for name, version in (("ShareGroupHeartbeat", 1), ("StreamsGroupHeartbeat", 1),
-                              ("AlterShareGroupOffsets", 0)):
-            assert ask(conn, name, version, group_id="early")["error_code"] == UNSUPPORTED_VERSION
-        for feature in "share.version", "streams.version":
-            answer = ask(conn, "UpdateFeatures", 2, timeout_ms=10000, feature_updates=[
-                {"feature": feature, "max_version_level": 1, "upgrade_type": 1}])
-            assert answer["error_code"] == INVALID_UPDATE_VERSION
 
 
 def check_queue(cluster):
