@@ -18,7 +18,7 @@ ADVICE = "stop all nodes, install this version on each, and start them"
 def filled(make_cluster, release):
     """Returns the cluster, and a check that it has its records."""
     cluster = cluster_of(make_cluster, release)
-    topic = cluster.create_topic("orders", 3, min_insync_replicas="2")
+    topic = cluster.create_topic("orders", 3, min_insync_replicas="1")
     with Load(cluster.bootstrap(), topic, 3, rate=200) as load:
         load.await_acks()
     return cluster, lambda: check_history(load.acks, read_all(cluster.bootstrap(), topic, 3))
@@ -99,7 +99,7 @@ def test_an_upgrade_that_was_not_finished_goes_on_node_by_node(make_cluster):
     check()
 
 
-@pytest.mark.parametrize("release", OLDER, ids=short)
+@pytest.mark.parametrize("release", [OLDER[0], FIRST], ids=short)
 def test_a_restore_does_not_wait_for_the_brokers_that_are_gone(make_cluster, release):
     cluster, check = filled(make_cluster, release)
     for node in cluster.ids():

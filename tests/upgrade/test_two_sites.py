@@ -54,11 +54,11 @@ def test_an_older_site_is_copied_and_changes_sides_once_it_is_upgraded(make_clus
     east, west = sites_with_west_upgraded(make_cluster, release)
     write(east, east, west, "ab")
     until(lambda: "is older than Millrace" in west.run("mirror", "status", status=None))
-    reverse = "mirror", "reverse", "east", "--source", east.bootstrap(), "--yes"
-    assert "is older than Millrace" in west.run(*reverse, status=1)
+    reverse = "mirror", "reverse", "west", "--source", west.bootstrap(), "--yes"
+    assert "is older than Millrace" in east.run(*reverse, status=1)
     write(east, east, west, "abc")
     east.cluster.stop(1)
     east.cluster.start(1)
-    west.run(*reverse)
+    east.run(*reverse)
     write(west, east, west, "abcd")
     assert west.committed("readers", "orders").offset == 1
