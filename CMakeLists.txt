@@ -29,9 +29,8 @@ if(WERROR)
 endif()
 if(CMAKE_C_COMPILER_ID MATCHES Clang)
   add_compile_options(-Wthread-safety)
-  add_compile_options(-fexperimental-late-parse-attributes) # counted_by names a later member
 endif()
-# An index beyond an array or a slice stops the process, also in the released build.
+# An index beyond an array stops the process, also in the released build.
 add_compile_options($<IF:$<C_COMPILER_ID:GNU>,-fsanitize=bounds,-fsanitize=array-bounds>)
 if(NOT UBSAN)
   add_compile_options(-fsanitize-trap=bounds)
@@ -52,6 +51,8 @@ if((ASAN OR UBSAN OR TSAN) AND CMAKE_C_COMPILER_ID STREQUAL GNU)
 endif()
 if(FUZZ)
   add_compile_options(-fsanitize=fuzzer-no-link)
+  add_compile_definitions(SLICES_ARE_COUNTED)
+  add_compile_options(-fexperimental-late-parse-attributes) # counted_by names a later member
 endif()
 
 option(CCACHE "clones share what they have compiled, through ccache" OFF)

@@ -8,8 +8,16 @@
 #include <stdint.h>
 #include <string.h>
 
+/* The fuzzers' build stops at data[size]. No other can: with counted_by on a pointer, GCC 16.2
+ * calls f() twice for f().data, and clang 22 for f().data[0]. */
+#ifdef SLICES_ARE_COUNTED
+#define COUNTED_BY(member) __attribute__((counted_by(member)))
+#else
+#define COUNTED_BY(member)
+#endif
+
 struct slice {
-    const uint8_t *data __attribute__((counted_by(size))); /* data[size] stops the process */
+    const uint8_t *data COUNTED_BY(size);
     size_t size;
 };
 
