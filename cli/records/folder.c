@@ -117,7 +117,7 @@ static int batches_read(struct window *w, const char *path, const struct folder_
         struct batch_header h;
         struct slice batch;
         if (!batch_at(w, position, &h, &batch)) {
-            zeros = zeros && window_get(w, position, 1).data[0] == 0;
+            zeros = zeros && *window_get(w, position, 1).data == 0;
             position++;
             continue;
         }

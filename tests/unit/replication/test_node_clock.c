@@ -22,11 +22,9 @@ TEST(a_node_that_starts_with_a_wrong_clock_expires_nothing_until_it_is_right)
     }
 }
 
-TEST(with_an_older_controller_the_own_clock_counts_but_not_its_jumps)
+TEST(an_answer_without_clocks_lets_nothing_expire)
 {
     struct node_clock c = {0};
     node_clock_hear(&c, (struct clock_vote){-1, 0}, 0, WALL_MS);
-    assert_true(node_clock_age(&c, 0, WALL_MS).expires);
-    node_clock_hear(&c, (struct clock_vote){-1, 0}, 10, WALL_MS + MONTH_MS);
-    assert_int_equal(node_clock_age(&c, 10, WALL_MS + MONTH_MS).ms, WALL_MS + 10);
+    assert_false(node_clock_age(&c, 0, WALL_MS).expires);
 }

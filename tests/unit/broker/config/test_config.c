@@ -94,7 +94,7 @@ CONFIG_TEST(odd_values_are_taken_only_if_kafka_takes_them)
         "num.replica.fetchers=",
         "log.local.retention.ms=",
         "group.share.max.size=5000",
-        "schema.registry.url=\"http://a\"",
+
     };
     struct config *c = *state;
     assert_all_refused(c, WRONG, ARRAY_COUNT(WRONG));

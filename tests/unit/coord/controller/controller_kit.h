@@ -75,6 +75,8 @@ static inline enum error_code hello(struct bench *b, int32_t node_id, int32_t li
 {
     struct image_endpoint endpoint;
     struct controller_hello h = hello_of(node_id, life, connection, &endpoint);
+    const struct image_broker *former = image_find_broker(kit_image(&b->k), node_id);
+    h.broker.former_epoch = former != nullptr ? former->epoch : 0;
     return say(b, &h);
 }
 

@@ -111,11 +111,6 @@ static inline int begin(void **state)
     return begin_at(state, LEVEL_NOW);
 }
 
-static inline int begin_older(void **state)
-{
-    return begin_at(state, LEVEL_DEMOTIONS);
-}
-
 static inline int end(void **state)
 {
     struct world *w = *state;

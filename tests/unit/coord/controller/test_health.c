@@ -192,18 +192,6 @@ KIT_TEST(a_disk_that_hung_alone_stays_stuck_when_the_others_follow)
     }
 }
 
-TEST_WITH(a_new_controller_keeps_a_hung_disk_stuck_before_the_upgrade_is_finished, begin_older, end)
-{
-    struct world *w = *state;
-    w->of[1].hung_ms = w->now_ms;
-    assert_string_equal(after(w, 2000), "stuck,,");
-    w->of[2].hung_ms = w->of[3].hung_ms = w->now_ms;
-    pass(w, 3000);
-    demotions_begin(&w->d, w->now_ms);
-    assert_string_equal(after(w, 20000), "stuck,,");
-    assert_false(broker(w, 1)->demotion.fails_over);
-}
-
 KIT_TEST(a_full_broker_that_applies_no_metadata_is_fenced_whatever_its_peers_do)
 {
     struct world *w = *state;
@@ -703,17 +691,4 @@ KIT_TEST(brokers_that_registered_in_one_entry_are_told_apart)
     kit_image(&w->k)->brokers[1]->epoch = broker(w, 1)->epoch;
     w->of[2].full = true;
     assert_string_equal(after(w, 1000), ",stuck,");
-}
-
-static int begin_oldest(void **state)
-{
-    return begin_at(state, LEVEL_DEMOTIONS - 1);
-}
-
-TEST_WITH(nothing_is_proposed_while_a_node_may_not_know_demotions, begin_oldest, end)
-{
-    struct world *w = *state;
-    w->of[2].full = w->of[3].stale = true;
-    assert_string_equal(after(w, 10000), ",,");
-    assert_int_equal(w->commands, 0);
 }

@@ -32,14 +32,6 @@ KIT_TEST(a_broker_that_is_failed_over_loses_its_lease_at_once)
     assert_true(has_no_lease(w, 3));
 }
 
-TEST_WITH(each_demoted_broker_loses_its_lease_before_the_upgrade_is_finished, begin_older, end)
-{
-    struct world *w = *state;
-    w->of[3].full = w->of[3].stale = true;
-    assert_string_equal(after(w, 500), ",,stuck");
-    assert_true(has_no_lease(w, 3));
-}
-
 KIT_TEST(a_broker_that_knows_its_demotion_has_a_lease_although_it_lags)
 {
     struct world *w = *state;

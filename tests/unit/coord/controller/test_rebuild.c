@@ -14,11 +14,11 @@ struct world {
 };
 
 /* `racks` has a letter for each broker; "-" is no rack. Each has 100 GB of free space. */
-static struct world *world_at_level(int level, const char *racks, int64_t rebuild_after_ms)
+static struct world *world_new(const char *racks, int64_t rebuild_after_ms)
 {
     struct world *w = mem_zalloc(sizeof(*w));
     kit_init(&w->k);
-    kit_level(&w->k, level);
+    kit_level(&w->k, LEVEL_NOW);
     for (int32_t id = 1; racks[id - 1] != '\0'; id++) {
         char rack[] = {racks[id - 1], '\0'};
         join(&w->k, id, rack[0] != '-' ? rack : nullptr);
@@ -34,11 +34,6 @@ static struct world *world_at_level(int level, const char *racks, int64_t rebuil
                                                        .rebuild_after_ms = rebuild_after_ms});
     controller_activate(w->c, kit_image(&w->k), w->now_ms);
     return w;
-}
-
-static struct world *world_new(const char *racks, int64_t rebuild_after_ms)
-{
-    return world_at_level(LEVEL_NOW, racks, rebuild_after_ms);
 }
 
 static int world_free(void **state)
@@ -356,16 +351,6 @@ KIT_TEST(rack_that_nothing_has_missed_starts_no_balancing)
     assert_int_equal(pass(w, 20000), 0);
 }
 
-KIT_TEST(before_an_upgrade_only_the_controller_notes_a_missed_rack)
-{
-    struct world *w = *state = world_at_level(5, "abbcc", LOST_MS);
-    assert_int_equal(KIT_FENCE(&w->k, 1), ERR_NONE);
-    tick(w);
-    assert_int_equal(kit_topic(&w->k, "b", 6, 3), ERR_NONE);
-    assert_int_equal(tick(w), 1);
-    rack_returns(w);
-}
-
 KIT_TEST(replicas_that_an_operator_put_into_one_rack_stay)
 {
     struct world *w = *state = world_new("aabb", LOST_MS);
@@ -373,19 +358,4 @@ KIT_TEST(replicas_that_an_operator_put_into_one_rack_stay)
     assert_int_equal(kit_topic_on(&w->k, "a", "1", (int32_t[]){1, 2}, 2), ERR_NONE);
     assert_true(balance_lacks_racks(kit_image(&w->k)));
     assert_int_equal(pass(w, LOST_MS), 0);
-}
-
-KIT_TEST(racks_from_before_an_upgrade_are_repaired_once_when_it_ends)
-{
-    struct world *w = *state = world_at_level(4, "aabb", LOST_MS);
-    assert_int_equal(kit_topic_on(&w->k, "a", "1", (int32_t[]){1, 2}, 2), ERR_NONE);
-    assert_int_equal(pass(w, 20000), 0);
-    struct command_config_op op = {SLICE(LEVEL_FEATURE), CONFIG_SET, SLICE("5")};
-    struct alter_resource upgrade = {
-        .kind = RESOURCE_FEATURE, .name = FEATURES_RESOURCE, .ops = &op, .ops_count = 1};
-    assert_int_equal(KIT_RUN(&w->k, alter_resource, &upgrade), ERR_NONE);
-    pass(w, 20000);
-    assert_false(balance_lacks_racks(kit_image(&w->k)));
-    assert_int_equal(kit_topic_on(&w->k, "b", "1", (int32_t[]){1, 2}, 2), ERR_NONE);
-    assert_int_equal(pass(w, 20000), 0);
 }

@@ -104,7 +104,6 @@ TEST(takes_over_a_snapshot_of_another_version)
     snprintf(path, sizeof(path), "%s/metadata.db", n.dir);
     assert_int_equal(sqlite3_open(path, &db), SQLITE_OK);
     assert_int_equal(sqlite3_exec(db,
-                                  "ALTER TABLE brokers DROP COLUMN level;"
                                   "ALTER TABLE partitions DROP COLUMN last_known_leader;"
                                   "ALTER TABLE partitions DROP COLUMN offline;"
                                   "ALTER TABLE partitions DROP COLUMN awaits_leader;"

@@ -31,15 +31,15 @@ TEST(a_cluster_goes_up_when_every_broker_knows_the_level)
     struct kit k;
     kit_init(&k);
     assert_int_equal(level_of(kit_image(&k)), LEVEL_FIRST);
-    assert_int_equal(join(&k, 1, 0), ERR_NONE);
-    assert_int_equal(join(&k, 2, 3), ERR_NONE);
-    assert_int_equal(raise_to(&k, "2"), ERR_INVALID_UPDATE_VERSION);
+    assert_int_equal(join(&k, 1, 2), ERR_NONE);
+    assert_int_equal(join(&k, 2, 4), ERR_NONE);
+    assert_int_equal(raise_to(&k, "3"), ERR_INVALID_UPDATE_VERSION);
     struct broker_change gone = {1, -1};
     assert_int_equal(KIT_RUN(&k, unregister_broker, &gone), ERR_NONE);
-    assert_int_equal(raise_to(&k, "2"), ERR_NONE);
-    assert_int_equal(level_of(kit_image(&k)), 2);
-    assert_int_equal(raise_to(&k, "1"), ERR_INVALID_UPDATE_VERSION);
-    assert_int_equal(raise_to(&k, "4"), ERR_INVALID_UPDATE_VERSION);
+    assert_int_equal(raise_to(&k, "3"), ERR_NONE);
+    assert_int_equal(level_of(kit_image(&k)), 3);
+    assert_int_equal(raise_to(&k, "2"), ERR_INVALID_UPDATE_VERSION);
+    assert_int_equal(raise_to(&k, "5"), ERR_INVALID_UPDATE_VERSION);
     kit_deinit(&k);
 }
 
@@ -47,12 +47,12 @@ TEST(a_broker_with_too_old_software_stays_out)
 {
     struct kit k;
     kit_init(&k);
-    struct form_cluster form = {.cluster_id = SLICE("c"), .level = 2};
+    struct form_cluster form = {.cluster_id = SLICE("c"), .level = 3};
     assert_int_equal(KIT_RUN(&k, form_cluster, &form), ERR_NONE);
-    assert_int_equal(level_of(kit_image(&k)), 2);
-    assert_int_equal(join(&k, 1, 0), ERR_UNSUPPORTED_VERSION);
-    assert_int_equal(join(&k, 1, 2), ERR_NONE);
-    assert_int_equal(image_find_broker(kit_image(&k), 1)->level, 2);
+    assert_int_equal(level_of(kit_image(&k)), 3);
+    assert_int_equal(join(&k, 1, 2), ERR_UNSUPPORTED_VERSION);
+    assert_int_equal(join(&k, 1, 3), ERR_NONE);
+    assert_int_equal(image_find_broker(kit_image(&k), 1)->level, 3);
     kit_deinit(&k);
 }
 

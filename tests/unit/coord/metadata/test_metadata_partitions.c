@@ -95,33 +95,6 @@ TEST(an_eligible_replica_leads_after_the_last_leader_lost_its_tail)
     kit_deinit(&k);
 }
 
-/* All brokers lose power, in a cluster that does not remember last leaders yet. The last candidate
- * is never dropped, and it leads without an unclean election. */
-TEST(after_unclean_restarts_of_all_the_last_candidate_leads)
-{
-    for (int min_isr = 1; min_isr <= 2; min_isr++) {
-        struct kit k;
-        int32_t last = min_isr == 1 ? 1 : 2; /* 1: the last leader; 2: the eligible replica */
-        kit_init(&k);
-        kit_brokers(&k, 3);
-        assert_int_equal(kit_topic_on(&k, "t", min_isr == 1 ? "1" : "2", IDS(1, 2, 3), 3),
-                         ERR_NONE);
-        for (int32_t id = 3; id >= 1; id--)
-            KIT_FENCE(&k, id);
-        for (int32_t id = 1; id <= 3; id++)
-            assert_int_equal(kit_register(&k, id, 2, -1, nullptr), ERR_NONE);
-        const struct image_partition *p = kit_partition(&k, "t", 0);
-        assert_ids(p->isr, p->isr_count, last);
-        assert_int_equal(p->elr_count, 0);
-        KIT_UNFENCE(&k, 3); /* 3 fell behind while the others still accepted writes */
-        KIT_UNFENCE(&k, 3 - last);
-        assert_int_equal(kit_partition(&k, "t", 0)->leader, -1);
-        KIT_UNFENCE(&k, last);
-        assert_int_equal(kit_partition(&k, "t", 0)->leader, last);
-        kit_deinit(&k);
-    }
-}
-
 enum last_leader { LAST_RETURNS, LAST_HAS_A_NEW_DISK, LAST_IS_UNREGISTERED };
 
 /* All brokers lose power. Broker 1 was the last leader and broker 2 was eligible. Checks that

@@ -6,6 +6,7 @@
 static void begin(struct kit *k, const char *min_isr)
 {
     kit_init(k);
+    kit_level(k, LEVEL_FLOOR);
     kit_brokers(k, 3);
     assert_int_equal(kit_topic_on(k, "t", min_isr, IDS(1, 2, 3), 3), ERR_NONE);
 }
@@ -28,16 +29,14 @@ TEST(any_eligible_one_brings_it_back)
     assert_int_equal(KIT_FENCE(&k, 3), ERR_NONE);
     assert_int_equal(KIT_FENCE(&k, 2), ERR_NONE);
     assert_int_equal(KIT_FENCE(&k, 1), ERR_NONE);
-    expect(&k,
-           "all committed records are on broker 1 (down) and, as eligible replicas, on 3 (down), "
-           "2 (down)"
-           ": it comes back when one of them starts");
+    expect(&k, "the replicas in sync were on broker 1 (down), 2 (down), 3 (down): it waits for "
+               "broker 1, 2, 3");
     assert_int_equal(KIT_UNFENCE(&k, 2), ERR_NONE);
     assert_int_equal(kit_partition(&k, "t", 0)->leader, 2);
     kit_deinit(&k);
 }
 
-TEST(the_last_in_sync_or_an_unclean_election)
+TEST(a_replica_that_is_up_reports_its_log_first)
 {
     struct kit k;
     begin(&k, "1");
@@ -45,8 +44,7 @@ TEST(the_last_in_sync_or_an_unclean_election)
     assert_int_equal(KIT_FENCE(&k, 2), ERR_NONE);
     assert_int_equal(KIT_FENCE(&k, 1), ERR_NONE);
     assert_int_equal(KIT_UNFENCE(&k, 2), ERR_NONE);
-    expect(&k, "all committed records are on broker 1 (down): it comes back when that one starts; "
-               "or it comes back without some records, by an unclean election of 2");
+    expect(&k, "the replicas in sync were on broker 1 (down): it waits for broker 2");
     kit_deinit(&k);
 }
 
@@ -69,10 +67,9 @@ static int reports_made(struct kit *k, int32_t node_id, bool works)
     return count;
 }
 
-/* This also holds at earlier levels, where the metadata cannot record that a replica is offline. */
 TEST(a_failed_replica_is_reported_once)
 {
-    for (int level = LEVEL_FIRST; level <= LEVEL_NOW; level++) {
+    for (int level = LEVEL_FLOOR; level <= LEVEL_NOW; level++) {
         struct kit k;
         kit_init(&k);
         kit_level(&k, level);
@@ -94,7 +91,7 @@ TEST(a_replica_that_works_again_is_reported_once)
 {
     struct kit k;
     kit_init(&k);
-    kit_level(&k, LEVEL_OFFLINE_REPLICAS);
+    kit_level(&k, LEVEL_FLOOR);
     kit_brokers(&k, 2);
     assert_int_equal(kit_topic_on(&k, "t", "1", IDS(1, 2), 2), ERR_NONE);
     assert_int_equal(reports_made(&k, 1, false), 1);
