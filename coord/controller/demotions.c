@@ -125,7 +125,7 @@ static struct watched *watched_get(struct demotions *d, const struct image *img,
             return *w;
     struct watched *w = mem_zalloc(sizeof(*w));
     w->seen.node_id = b->node_id;
-    w->seen.hung = b->demotion.kind == DEMOTION_STUCK && demotion_is_abrupt(img, &b->demotion);
+    w->seen.hung = b->demotion.kind == DEMOTION_STUCK && b->demotion.fails_over;
     w->epoch = b->epoch;
     w->heard_ms = w->inactive_ms = d->began_ms;
     w->leased_ms = LONG_AGO_MS;
@@ -221,7 +221,7 @@ static int64_t lease_renew(struct watched *w, const struct image *img, const str
         return MEASURED_MAX;
     if (!relieved || w->roles.index >= w->relieved_index)
         w->leased_ms = now_ms;
-    else if (demotion_is_abrupt(img, &b->demotion))
+    else if (b->demotion.fails_over)
         return MEASURED_MAX;
     return now_ms - w->leased_ms;
 }

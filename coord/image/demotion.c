@@ -139,7 +139,8 @@ int demotion_rank(const struct image *img, struct uuid topic_id, int32_t index, 
     return 2 * d->kind + (wanted == 1 ? 1 : DEMOTION_KINDS);
 }
 
-bool demotion_is_abrupt(const struct image *img, const struct image_demotion *d)
+/* Whether its leaders get no time to hand over. */
+static bool demotion_is_abrupt(const struct image *img, const struct image_demotion *d)
 {
     return d->fails_over || level_of(img) < LEVEL_MILD_DEMOTIONS;
 }

@@ -63,8 +63,6 @@ enum demotion_kind replica_standing(const struct image *img, struct uuid topic_i
 int demotion_rank(const struct image *img, struct uuid topic_id, int32_t index, int32_t node_id);
 bool demotion_fails_over(const struct image *img, struct uuid topic_id, int32_t index,
                          int32_t node_id);
-/* Whether its leaders get no time to hand over. None does below LEVEL_MILD_DEMOTIONS. */
-bool demotion_is_abrupt(const struct image *img, const struct image_demotion *d);
 /* Whether the leader stays until it has handed over to this successor, which is a better one. */
 bool demotion_hands_over(const struct image *img, struct uuid topic_id, int32_t index,
                          int32_t leader, int32_t successor);

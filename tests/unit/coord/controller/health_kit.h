@@ -95,20 +95,15 @@ static inline void pass(struct world *w, int64_t ms)
     }
 }
 
-static inline int begin_at(void **state, int level)
+static inline int begin(void **state)
 {
     struct world *w = *state = calloc(1, sizeof(*w));
     w->d = (struct demotions){.session_timeout_ms = 1500, .lease_ms = 750, .judges_slowness = true};
     kit_init(&w->k);
-    kit_level(&w->k, level);
+    kit_level(&w->k, LEVEL_NOW);
     kit_brokers(&w->k, BROKERS);
     pass(w, 10000);
     return 0;
-}
-
-static inline int begin(void **state)
-{
-    return begin_at(state, LEVEL_NOW);
 }
 
 static inline int end(void **state)
