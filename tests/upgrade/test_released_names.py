@@ -18,6 +18,8 @@ LOG_NAMES = "proto/base/log_names.def"
 
 
 def joined(source):
+    source = source.replace("CONFIG_UNEXPECTED,",
+                            '"a configuration value may not mean what you expect",')
     return re.sub(r'"\s*\n\s*"', "", source)
 
 

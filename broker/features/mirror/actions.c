@@ -82,7 +82,8 @@ static const char *setting_wrong(const struct alter_mirror_setting *s, bool is_n
     return "left out: it is unknown";
 }
 
-/* A list is stored as one pattern. A group's name may have commas and blanks, so there the whole text counts, too. */
+/* A list is stored as one pattern. A group's name may have commas and blanks, so there the whole
+ * text counts, too. */
 static struct slice setting_stored(struct arena *arena, const struct alter_mirror_setting *s)
 {
     bool groups = slice_equals_text(s->name, MIRROR_GROUPS);
