@@ -4,7 +4,6 @@ if(ASAN OR UBSAN OR TSAN)
   return()
 endif()
 
-include(CheckCCompilerFlag)
 set(hardening -fstack-protector-strong -fstack-clash-protection -Werror=format-security)
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
   list(APPEND hardening -fcf-protection)
@@ -14,10 +13,6 @@ endif()
 if(CMAKE_C_COMPILER_ID STREQUAL GNU)
   # Otherwise GCC 16 may take a frame of over a page in one step, and not touch it.
   list(APPEND hardening -fno-shrink-wrap-separate)
-endif()
-check_c_compiler_flag("-Werror -fstack-clash-protection" HAS_STACK_CLASH_PROTECTION)
-if(NOT HAS_STACK_CLASH_PROTECTION) # clang before 18 on ARM
-  list(REMOVE_ITEM hardening -fstack-clash-protection)
 endif()
 
 # glibc can check calls only in optimized code. A level that the builder has chosen stays.

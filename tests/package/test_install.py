@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
-"""deploy/install without apt, and libraft from its source. Only the Debian mirror is contacted."""
+"""deploy/install without apt or with old tools, and libraft from its source. Only the Debian mirror
+is contacted."""
 import functools
 import http.server
 import os
@@ -18,6 +19,15 @@ SKIPPED = 77
 LIBRAFT = TOP / "deploy/libraft"
 
 
+def gcc(version):
+    """A line of the shell that runs this machine's GCC under another version."""
+    return f'exec {shutil.which("gcc")} -U__GNUC__ -D__GNUC__={version} "$@"'
+
+
+def clang(version):
+    return f"{gcc(4)} -D__clang_major__={version}"
+
+
 class Install(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -29,15 +39,55 @@ class Install(unittest.TestCase):
     def without(self, *programs):
         """Returns a PATH that has all programs of this machine but these."""
         folder = pathlib.Path(tempfile.mkdtemp(dir=self.work))
-        for program in pathlib.Path("/usr/bin").iterdir():
-            if program.name not in programs:
-                (folder / program.name).symlink_to(program)
+        found = {program.name: program for program in pathlib.Path("/usr/bin").iterdir()}
+        found |= {name: shutil.which(name) for name in ("cc", "cmake")}
+        for name in found.keys() - programs:
+            (folder / name).symlink_to(found[name])
         return str(folder)
+
+    def with_scripts(self, **scripts):
+        """Returns a PATH in which these programs are lines of the shell, or None: missing."""
+        path = self.without("apt-get", *scripts)
+        for name, line in scripts.items():
+            if line is not None:
+                pathlib.Path(path, name).write_text(f"#!/bin/sh\n{line}\n")
+                pathlib.Path(path, name).chmod(0o755)
+        return path
 
     def attempt(self, *command, **variables):
         done = subprocess.run(command, capture_output=True, text=True, check=False,
                               env={**roots.NO_UPSTREAM, **variables})
         return done.returncode, done.stderr
+
+    def test_quickstart_names_each_old_tool_and_how_to_get_it_before_it_does_anything(self):
+        compiler = "Millrace needs GCC 16 or clang 22, or newer. cc is {}.\n.*apt install clang-22"
+        cmake = "Millrace needs CMake 4.4 or newer. cmake is {}.\n.*pipx install cmake"
+        clone = self.work / "clone"
+        shutil.copytree(TOP / "deploy", clone / "deploy")
+        acts = dict.fromkeys(("apt-get", "dpkg-query", "sudo", "ninja"), f"touch {clone}/acted")
+        for cc, version, wanted in (
+                (gcc(15), "4.4.0", [compiler.format("GCC 15")]),
+                (clang(21), "4.10.0", [compiler.format("clang 21")]),
+                (gcc(16), "4.3.9", [cmake.format("4.3.9")]),
+                (clang(22), "3.31.6", [cmake.format("3.31.6")]),
+                (None, None, [compiler.format("missing"), cmake.format("missing")])):
+            with self.subTest(cc=cc, cmake=version):
+                path = self.with_scripts(cc=cc, cmake=version and f"echo cmake version {version}",
+                                         **acts)
+                status, said = self.attempt(clone / "deploy/quickstart", PATH=path, CC="")
+                self.assertEqual((status, said.count("Millrace needs")), (1, len(wanted)), said)
+                self.assertRegex(said, "(?s)^" + ".*".join(wanted))
+                self.assertEqual(os.listdir(clone), ["deploy"])
+
+    def test_the_compiler_that_cc_names_is_the_one_that_is_checked(self):
+        path = self.with_scripts(cc=gcc(12), newer=gcc(17))
+        self.assertEqual(self.attempt(TOP / "deploy/install", PATH=path, CC="newer"), (0, ""))
+
+    def test_cmake_refuses_an_old_compiler(self):
+        status, said = self.attempt("cmake", "-S", TOP, "-B", self.work / "old", CC="old",
+                                    PATH=self.with_scripts(old=gcc(15)))
+        self.assertEqual(status, 1)
+        self.assertRegex(" ".join(said.split()), "needs GCC 16 or clang 22.*/old is GNU 15")
 
     def test_without_apt_it_names_what_is_missing_and_stops(self):
         modules = self.work / "modules"
