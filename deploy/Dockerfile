@@ -2,11 +2,19 @@
 #
 #   docker build -f deploy/Dockerfile -t millrace .
 #
-# BASE can name another image of Debian or Ubuntu, and BUILD_TYPE another build type of CMake.
+# BUILDER and BASE can name other images of Debian 13, the first with GCC 16. BUILD_TYPE can name
+# another build type of CMake.
+ARG BUILDER=gcc:16-trixie
 ARG BASE=debian:trixie-slim
 
-FROM ${BASE} AS build
+FROM ${BUILDER} AS build
 ENV DEBIAN_FRONTEND=noninteractive
+# Debian 13 has CMake 4.4 in its backports, which are on the mirror that the image uses.
+RUN apt-get update -qq \
+    && apt-get indextargets --format 'deb $(REPO_URI) trixie-backports main' 'Codename: trixie' \
+        | sort -u >/etc/apt/sources.list.d/backports.list \
+    && apt-get update -qq \
+    && apt-get install -y -qq --no-install-recommends cmake/trixie-backports >/dev/null
 WORKDIR /src
 COPY deploy/install deploy/libraft deploy/
 RUN deploy/install
@@ -18,9 +26,9 @@ ARG BUILD_TYPE=RelWithDebInfo
 RUN cmake -S . -B /build -G Ninja -DCMAKE_BUILD_TYPE=${BUILD_TYPE} -DTESTS=OFF \
     && ninja -C /build millrace \
     && strip --strip-debug -o /millrace /build/millrace
-# The packages that its libraries come from, so that nothing here depends on a Debian release.
-RUN ldd /millrace | awk '$3 ~ "^/" { print $3 }' | xargs realpath \
-    | while read -r file; do dpkg-query -S "$file" || dpkg-query -S "${file#/usr}"; done 2>/dev/null \
+# The packages that have its libraries. They are looked up by name, because here libstdc++ and
+# libgcc_s are loaded from /usr/local, where they belong to no package.
+RUN ldd /millrace | awk '$2 == "=>" { print "/usr/lib/*/" $1 }' | xargs dpkg-query -S \
     | cut -d: -f1 | sort -u >/libraries && cat /libraries && test -s /libraries
 
 FROM ${BASE}
@@ -36,6 +44,8 @@ RUN apt-get update -qq \
 COPY deploy/image /tmp/image
 RUN /tmp/image/install && rm -r /tmp/image
 COPY --from=build /millrace /usr/local/bin/millrace
+# This fails if Debian's libraries lack a symbol that GCC's own have.
+RUN millrace version
 COPY deploy/docker-* /usr/local/bin/
 COPY --from=build /licenses /usr/share/doc/millrace/licenses
 COPY web/vendor/LICENSE /usr/share/doc/millrace/licenses/console

@@ -17,6 +17,7 @@ sys.path.append(f"{ROOT}/tests/lib")
 import waiting  # noqa: E402
 
 BASE = os.environ.get("BASE", "")
+BUILDER = os.environ.get("BUILDER", "")
 SUITE = "trixie"
 BASE_KEPT_S = 7 * 24 * 3600
 IMAGE_BYTES_MAX = 120 * 1000 * 1000
@@ -187,16 +188,35 @@ def base_archive(root):
 
 
 def base_image(engine):
-    """Returns the name of the image that the Dockerfile begins with."""
+    """Returns the name of the image that stands in for Debian's."""
     base = BASE or "millrace-test-base"
     if not BASE and not engine.docker("images", "-q", base):
         engine.docker("import", base_archive(f"{engine.dir}/base"), base)
     return base
 
 
+def builder_image(engine):
+    """Returns the name of the image that stands in for GCC's."""
+    builder = BUILDER or "millrace-test-gcc"
+    if not BUILDER and not engine.docker("images", "-q", builder):
+        context = pathlib.Path(engine.dir, "builder")
+        provided("lib/gcc-layer", context / "layer")
+        (context / "Dockerfile").write_text(
+            f"FROM {base_image(engine)}\nCOPY layer /\nRUN ldconfig\n")
+        engine.docker("build", "--network", "none", "-t", builder, str(context))
+        shutil.rmtree(context)
+        say("image with GCC made")
+    return builder
+
+
+def stand_ins(engine):
+    """The Dockerfile's arguments for the images that cannot be pulled here."""
+    return {"BASE": base_image(engine), "BUILDER": builder_image(engine)}
+
+
 def build(engine, options):
-    base = base_image(engine)
-    download(lambda: engine.docker("build", "--network", "host", "--build-arg", f"BASE={base}",
+    images = [f"--build-arg={name}={image}" for name, image in stand_ins(engine).items()]
+    download(lambda: engine.docker("build", "--network", "host", *images,
                                    *options, "-t", "millrace", "-f", "deploy/Dockerfile", ".",
                                    cwd=ROOT))
     check_image(engine)

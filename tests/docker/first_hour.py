@@ -7,7 +7,7 @@ import shlex
 
 import recovery
 from composed import READY, Cluster, Load, blocks, expect
-from engine import ROOT, base_image, check_image, download, mirror, say, until
+from engine import ROOT, check_image, download, mirror, say, stand_ins, until
 from relay import listen_in, relayed_mirror
 from stories import (CONSOLES, expect_brokers, expect_consoles, expect_metrics,
                      plain_up_changes_nothing)
@@ -29,12 +29,12 @@ def first_command(cluster, line):
 
     if not cluster.compiles:
         return build()
-    # Debian's image cannot be pulled here, and the namespace has no way to the mirror.
+    # The base images cannot be pulled here, and the namespace has no way to the mirror.
     override = cluster.dir / "docker-compose.override.yml"
     builder = "broker-1" if cluster.command == "docker compose" else "secrets"
     with relayed_mirror(cluster.engine.namespace, mirror()) as host:
         override.write_text(json.dumps({"services": {builder: {"build": {
-            "args": {"BASE": base_image(cluster.engine), "BUILD_TYPE": BUILD_TYPE},
+            "args": {**stand_ins(cluster.engine), "BUILD_TYPE": BUILD_TYPE},
             "extra_hosts": [host]}}}}))
         download(build)
     override.unlink()
