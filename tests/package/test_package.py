@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """The Debian package, the tarball and `cmake --install`, each used in a clean root."""
+import json
 import os
 import pathlib
 import platform
@@ -31,14 +32,41 @@ command_of() {
 }
 """
 
+# "Three machines" of docs/install.md. Each has a loopback address, and its own secrets and data.
+THREE_NODES = r"""
+dpkg -i /shared/millrace_*.deb >&2
+for n in 1 2 3; do echo "127.0.0.1$n kafka$n.example" >>/etc/hosts; done
+millrace secrets ~/secrets 1@kafka1.example 2@kafka2.example 3@kafka3.example >&2
+for n in 1 2 3; do
+    cp -a /etc/millrace /etc/millrace$n
+    cp ~/secrets/node-$n/* /etc/millrace$n/secrets/
+    install -d -o millrace /var/lib/millrace$n
+    sed -i "s/^node.id=1/node.id=$n/; /^advertised/s/kafka1/kafka$n/
+        /^listeners/s|://|&kafka$n.example|g; s|/millrace|&$n|" /etc/millrace$n/server.properties
+    exec {said}< <(exec setpriv --reuid=millrace --regid=millrace --init-groups \
+        millrace server /etc/millrace$n/server.properties --announce serving)
+    nodes[n]=$! announcements[n]=$said
+done
+for said in "${announcements[@]}"; do read -r -t 60 -u "$said"; done
+admin() { millrace "$@" -b kafka2.example:9092 --command-config ~/secrets/admin.properties; }
+echo hello | admin produce greetings >&2
+admin cluster status --json
+kill "${nodes[1]}"
+wait "${nodes[1]}"
+echo again | admin produce greetings >&2
+admin consume greetings --exit | sort
+"""
+
 
 class Packages(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        """The Debian package is built from a copy without .git, which has a space in its path."""
+        """The Debian package is built from a git URL, in a clone with a space in its path."""
         cls.work = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
         cls.shared = cls.work / "shared"
-        cls.source = roots.copy_source(cls.work / "plain copy")
+        cls.plain, cls.source = roots.copy_source(cls.work / "plain"), cls.work / "a clone"
+        roots.publish(cls.plain, cls.work / "millrace.git")
+        output("git", "clone", "--depth=1", f"file://{cls.work}/millrace.git", cls.source)
         output(cls.source / "deploy/package", cls.shared, env=QUICKLY)
         (deb,) = cls.shared.glob("*.deb")
         cls.with_libraries = roots.assemble(cls.work / "libraries",
@@ -69,10 +97,14 @@ class Packages(unittest.TestCase):
         self.assertIn("written to /var/lib/millrace-snapshot/metadata.sqlite", out)
         self.assertIn("greetings-0", out)
 
-    def test_tarball_from_a_git_url_needs_glibc_alone(self):
-        roots.publish(self.source, self.work / "millrace.git")
-        output("git", "clone", "--depth=1", f"file://{self.work}/millrace.git", self.work / "clone")
-        output(self.work / "clone/deploy/package", "--portable", self.shared, env=QUICKLY)
+    def test_package_runs_three_nodes_and_serves_without_one(self):
+        status, *records = Root(self.work, self.with_libraries).run(THREE_NODES).splitlines()
+        states = {broker["id"]: broker["state"] for broker in json.loads(status)["brokers"]}
+        self.assertEqual(states, {1: "up", 2: "up", 3: "up"})
+        self.assertEqual(records, ["again", "hello"])
+
+    def test_tarball_from_a_copy_without_git_needs_glibc_alone(self):
+        output(self.plain / "deploy/package", "--portable", self.shared, env=QUICKLY)
         root = Root(self.work, roots.assemble(self.work / "bare"))
         root.run("mkdir -p /usr/local; tar -C /usr/local --strip-components=1 -xf /shared/*.tar.gz")
         self.assertEqual(root.run(FIRST_RECORD), "hello\n")
