@@ -48,11 +48,13 @@ static void list_add(struct buffer *list, const char *separator, struct slice na
 static void status_extend(struct request *req, const char *what, struct buffer *list)
 {
     struct streams_group_heartbeat_response *out = req->out;
-    FOR_EACH (status, out->status, list->size > 0 ? out->status_count : 0)
-        if (status->status_code == STREAMS_MISSING_INTERNAL_TOPICS)
-            status->status_detail =
-                arena_printf(&req->arena, SLICE_FMT "; %s " SLICE_FMT ".",
-                             SLICE_ARG(status->status_detail), what, SLICE_ARG(buffer_slice(list)));
+    if (list->size > 0) {
+        FOR_EACH (status, out->status, out->status_count)
+            if (status->status_code == STREAMS_MISSING_INTERNAL_TOPICS)
+                status->status_detail = arena_printf(&req->arena, SLICE_FMT "; %s " SLICE_FMT ".",
+                                                     SLICE_ARG(status->status_detail), what,
+                                                     SLICE_ARG(buffer_slice(list)));
+    }
     buffer_deinit(list);
 }
 
@@ -100,15 +102,15 @@ static void create(struct request *req, struct submissions *all, int32_t i)
     FOR_EACH (config, info->topic_configs, info->topic_configs_count)
         c.configs[c.configs_count++] =
             (struct image_config){config->key, config_value_trim(config->value)};
-    char reason[200] = "";
-    s->errors[i] = (int16_t)metadata_check_create_topic(req->image, &c, reason);
+    struct reason reason = {};
+    s->errors[i] = (int16_t)metadata_check_create_topic(req->image, &c, &reason);
     if (s->errors[i] == ERR_NONE)
         s->errors[i] =
-            (int16_t)subsystems_check_create(req->parts->services, req->image, &c, reason);
+            (int16_t)subsystems_check_create(req->parts->services, req->image, &c, &reason);
     if (s->errors[i] == ERR_NONE)
         s->errors[i] = (int16_t)request_count_partitions(req, 0, c.partitions);
     if (s->errors[i] != ERR_NONE) {
-        s->messages[i] = arena_text(&req->arena, reason);
+        s->messages[i] = arena_text(&req->arena, reason.text);
         return;
     }
     submissions_add_custom(req, all, COMMAND(create_topic, &c), submitted, &s->beat.missing[i]);

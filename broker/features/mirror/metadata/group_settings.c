@@ -20,7 +20,7 @@ static bool group_follow(struct mirror_task *task, const struct describe_configs
     struct alter_resource c = {RESOURCE_GROUP, group, true,
                                TASK_ARRAY(task, struct command_config_op, source->configs_count),
                                0};
-    char reason[200];
+    struct reason reason;
     if (source->error_code != ERR_NONE)
         return task_denied(task, source->error_code,
                            (const char *)arena_printf(
@@ -30,9 +30,9 @@ static bool group_follow(struct mirror_task *task, const struct describe_configs
     FOR_EACH (it, source->configs, source->configs_count) {
         if (it->config_source != CONFIG_SOURCE_GROUP || slice_is_null(it->value))
             continue;
-        if (resource_config_check(RESOURCE_GROUP, it->name, it->value, reason) != ERR_NONE) {
+        if (resource_config_check(RESOURCE_GROUP, it->name, it->value, &reason) != ERR_NONE) {
             task_note(task, "A setting of group " SLICE_FMT " is not valid here: %s",
-                      SLICE_ARG(group), reason);
+                      SLICE_ARG(group), reason.text);
             continue;
         }
         wanted[c.ops_count] = (struct image_config){it->name, it->value};
@@ -91,10 +91,12 @@ bool group_settings_copy_all(struct mirror_task *task)
         if (!slice_is_null(ledger_get(task, LEDGER_GROUP, r->name)))
             map_put(&groups, r->name, task);
     const struct image_share *rows = image_shares(task->img, &count);
-    FOR_EACH (row, rows, listed ? 0 : count)
-        if ((row == rows || !slice_equal(row->group, row[-1].group)) &&
-            !slice_is_null(ledger_get(task, LEDGER_QUEUE, row->group)))
-            map_put(&groups, row->group, task);
+    if (!listed) {
+        FOR_EACH (row, rows, count)
+            if ((row == rows || !slice_equal(row->group, row[-1].group)) &&
+                !slice_is_null(ledger_get(task, LEDGER_QUEUE, row->group)))
+                map_put(&groups, row->group, task);
+    }
     struct slice *names = TASK_ARRAY(task, struct slice, groups.count);
     count = 0;
     MAP_FOR_EACH (entry, &groups)
