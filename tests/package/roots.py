@@ -126,6 +126,15 @@ def bootstrap(suite: str) -> pathlib.Path:
     return folder
 
 
+def build_tools(folder: pathlib.Path) -> pathlib.Path:
+    """Makes a layer with GCC 16 and CMake 4.4, which deploy/install expects to find."""
+    output(TOP / "tests/lib/gcc-layer", folder)
+    cmake = pathlib.Path(output(TOP / "tests/lib/conda", "cmake=4.4").strip()).parent
+    shutil.copytree(cmake, folder / "opt/cmake", symlinks=True)
+    (folder / "usr/local/bin/cmake").symlink_to("/opt/cmake/bin/cmake")
+    return folder
+
+
 def copy_source(target: pathlib.Path) -> pathlib.Path:
     """Copies the tree as in a release archive: without .git and without build results."""
     def left_out(folder: str, names: list[str]) -> list[str]:

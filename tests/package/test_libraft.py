@@ -26,6 +26,7 @@ class Systems(unittest.TestCase):
     def setUp(self):
         self.work = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         roots.copy_source(self.work / "shared/source")
+        self.tools = roots.build_tools(self.work / "tools")
 
     def assert_builds_and_serves(self, root):
         root.run(BUILD)
@@ -34,7 +35,7 @@ class Systems(unittest.TestCase):
         self.assertEqual(root.run(FIRST_RECORD), "hello\n")
 
     def test_debian_12_without_backports_takes_debians_source_package(self):
-        root = Root(self.work, roots.bootstrap("bookworm"))
+        root = Root(self.work, self.tools, roots.bootstrap("bookworm"))
         sources = root.run(APT_SOURCES)
         self.assertNotIn("backports", sources)
         said = root.run("/shared/source/deploy/install dpkg-dev", online=True)
@@ -46,7 +47,7 @@ class Systems(unittest.TestCase):
     def test_ubuntu_24_04_takes_a_named_file_beside_its_older_libraft(self):
         if not os.path.exists(UBUNTU_KEYS):
             self.skipTest("Ubuntu's keys are missing: deploy/install ubuntu-keyring")
-        root = Root(self.work, roots.bootstrap("noble"))
+        root = Root(self.work, self.tools, roots.bootstrap("noble"))
         roots.raft_archive(self.work / "shared/raft.tar.gz")
         said = root.run("LIBRAFT_ARCHIVE=/shared/raft.tar.gz "
                         "/shared/source/deploy/install dpkg-dev libraft-dev", online=True)
