@@ -37,7 +37,7 @@ install(FILES ${CMAKE_BINARY_DIR}/completion.zsh RENAME _millrace
 # The manual keeps its folders, so that its links work.
 install(FILES README.md SECURITY.md docker-compose.yml DESTINATION ${CMAKE_INSTALL_DOCDIR})
 install(DIRECTORY docs deploy DESTINATION ${CMAKE_INSTALL_DOCDIR} FILES_MATCHING
-  REGEX "\\.(md|svg|webp|properties|json|ya?ml)$"
+  REGEX "\\.(md|svg|webp|properties|env|json|ya?ml)$"
   REGEX "/deploy/(debian|helm|image|__pycache__)$" EXCLUDE)
 install(DIRECTORY deploy/helm DESTINATION ${CMAKE_INSTALL_DOCDIR}/deploy)
 # Released versions installed these pages. Each path now has one line that leads to the new place.

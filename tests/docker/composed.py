@@ -11,6 +11,14 @@ import textwrap
 from engine import ROOT, Failure, provided, run, say, until
 
 READY = "millrace-ready"  # the image that the stories' Dockerfile copies, once there is one
+OLDEST = "2.26.0"  # of Compose that reads the files
+STEADY = "2.38.1"  # the oldest here whose `up` leaves unchanged brokers running
+
+
+def compose_programs(older):
+    """The newest Compose, and an older version."""
+    return [provided("lib/conda", package) + "/docker-compose"
+            for package in ("docker-compose", f"docker-compose={older}")]
 
 
 def check_out_as_on_windows(folder):
@@ -34,8 +42,7 @@ class Cluster:
     """It begins in a checkout of its own."""
 
     def __init__(self, engine, program, name="millrace"):
-        """`program` is Compose 1.29, or a later one, which becomes `docker compose`. `name` is
-        that of the checkout's folder."""
+        """`program` becomes `docker compose`. `name` is that of the checkout's folder."""
         self.engine, self.program = engine, program
         self.login = []  # options of kcat
         self.host = "127.0.0.1"
@@ -44,14 +51,11 @@ class Cluster:
         self.dir = home / name
         self.dir.mkdir(parents=True)
         self.environment = {**engine.environment, "DOCKER_CONFIG": str(home)}
-        version = run(program, "version", "--short").strip()
-        self.command = "docker-compose" if version.startswith("1.") else "docker compose"
-        if self.command == "docker compose":
-            (home / "cli-plugins").mkdir()
-            (home / "cli-plugins/docker-compose").symlink_to(program)
+        (home / "cli-plugins").mkdir()
+        (home / "cli-plugins/docker-compose").symlink_to(program)
         self.compiles = not engine.docker("images", "-q", READY)
         self.check_out()
-        say(f"with Compose {version}")
+        say(run(program, "version").strip())
 
     def check_out(self):
         check_out_as_on_windows(self.dir)
@@ -65,8 +69,8 @@ class Cluster:
     def shell(self, lines, timeout_s=600):
         """Runs commands as a user types them."""
         return run(*self.engine.enter(), "bash", "-eo", "pipefail", "-O", "expand_aliases", "-c",
-                   lines.replace("docker compose", self.command), cwd=self.dir / self.folder,
-                   env=self.environment, stdin=subprocess.DEVNULL, timeout_s=timeout_s)
+                   lines, cwd=self.dir / self.folder, env=self.environment,
+                   stdin=subprocess.DEVNULL, timeout_s=timeout_s)
 
     def attempt(self, line):
         """The status of a command that may fail, and all that it printed."""

@@ -171,5 +171,4 @@ def opened(cluster):
     follow_readme(cluster, is_secured=False)
 
 
-secured.needs_include = opened.needs_include = True
 STORIES = {"spring-open": opened, "spring-secured": secured}

@@ -31,9 +31,8 @@ def first_command(cluster, line):
         return build()
     # Debian's image cannot be pulled here, and the namespace has no way to the mirror.
     override = cluster.dir / "docker-compose.override.yml"
-    builder = "broker-1" if cluster.command == "docker compose" else "secrets"
     with relayed_mirror(cluster.engine.namespace, mirror()) as host:
-        override.write_text(json.dumps({"services": {builder: {"build": {
+        override.write_text(json.dumps({"services": {"broker-1": {"build": {
             "args": {"BASE": base_image(cluster.engine), "BUILD_TYPE": BUILD_TYPE},
             "extra_hosts": [host]}}}}))
         download(build)
@@ -51,8 +50,6 @@ def second_project(first, variables):
     """Another clone runs beside the first on other ports, with a topic of the same name."""
     second = Cluster(first.engine, first.program, "second")
     (second.dir / "deploy/Dockerfile").write_text(f"FROM {READY}\nLABEL version=another\n")
-    if second.command == "docker-compose":  # 1.29 does not tell a file the name of its project
-        variables += " MILLRACE_IMAGE=millrace:second"
     second.shell(f"export {variables} {OTHER_PORTS}\n"
                  "docker compose build broker-1 && docker compose up -d")
     plain_up_changes_nothing(first)
@@ -194,10 +191,10 @@ def included(cluster):
                                f"--entrypoint sh shop -c '{line}'")
 
     with listen_in(cluster.engine.namespace, ("127.0.0.1", 9092)):
-        cluster.shell("MILLRACE_PORT=9192 MILLRACE_PORT_4=9195 docker compose up -d")
+        cluster.shell("MILLRACE_PORT=9192 docker compose up -d")
+        expect("a broker is added to this project", "on port 9195" in cluster.shell(
+            "MILLRACE_PORT_4=9195 millrace/deploy/compose add"), True)
         plain_up_changes_nothing(cluster)
-        expect("a broker is added to this project",
-               "on port 9195" in cluster.shell("millrace/deploy/compose add"), True)
     cluster.become_admin()
     listed = cluster.shell("kcat -b 127.0.0.1:9192 -L -J " + shlex.join(cluster.login))
     expect("clients are told the chosen ports",
@@ -213,6 +210,3 @@ def included(cluster):
            in_shop("cat /clients/* >/dev/null && ls -A /clients && "
                    f"! grep -rE \"PRIVATE|{cluster.login[-1].partition('=')[2]}\" /clients /login",
                    "-v clients:/clients"), (0, "authority.pem\n"))
-
-
-included.needs_include = True

@@ -14,8 +14,8 @@ GET = "import http.client as h, sys; c = h.HTTPConnection(sys.argv[1]); " \
 # ---- steps --------------------------------------------------------------------------------------
 
 
-def start(cluster, variables=""):
-    cluster.shell(f"{OUTSIDE} {variables} docker compose up -d")
+def start(cluster, variables="", command="deploy/compose up"):
+    cluster.shell(f"{OUTSIDE} {variables} {command}")
     cluster.host = HOST
     cluster.await_healthy(1, 2, 3)
     if "SECURITY=off" not in variables:
@@ -40,13 +40,13 @@ def expect_consoles(cluster, dead=None):
 
 
 def expect_metrics(cluster, topic):
-    """The password comes from the command at the top of docker-compose.yml."""
+    """The password comes from the command in the manual."""
     curl = f"curl -sS --noproxy '*' http://127.0.0.1:{CONSOLES[3]}/metrics/cluster"
     expect("the metrics name a topic to a stranger only in an open cluster",
            topic in cluster.shell(curl), not cluster.login)
     if cluster.login:
         line = re.search(r"docker compose exec \S+ cat \S+metrics.password",
-                         (cluster.dir / "docker-compose.yml").read_text())[0]
+                         (cluster.dir / "docs/container.md").read_text())[0]
         password = cluster.shell(line.replace("exec", "exec -T")).strip()
         expect("they name it after a login",
                topic in cluster.shell(f"{curl} -u metrics:{password}"), True)
@@ -68,6 +68,10 @@ def expect_registries(cluster):
         url = f"{scheme}://{cluster.host}:{port}/subjects/counts/versions/1/schema"
         expect(f"the registry at {port} has the schema",
                cluster.shell(f"{curl} {here} {url}").strip(), '"int"')
+    (cluster.dir / "name.avsc").write_text('"string"')
+    cluster.cli("schema register names name.avsc")
+    expect("the command line registers a local file",
+           cluster.shell(f"{curl} {here} {url.replace('counts', 'names')}").strip(), '"string"')
 
 
 def plain_up_changes_nothing(cluster):
@@ -94,7 +98,7 @@ def clients_inside_and_outside(cluster):
 
 
 def scale(cluster):
-    cluster.shell("docker compose --profile scale up -d broker-4")
+    cluster.shell("docker compose up -d broker-4")
     cluster.await_healthy(4)
 
     def used(topic):
@@ -129,6 +133,20 @@ def switch_tier_on(cluster, load):
         cluster.shell("MILLRACE_TIER=on docker compose up -d")
     cluster.cli("topic create tiered --config remote.storage.enable=true")
     cluster.shell("docker compose exec -T broker-2 docker-entrypoint tier verify -")
+
+
+def change_a_setting(cluster, load, count):
+    """The manual's lines turn off the creation of topics on request."""
+    (lines,) = blocks("docs/container.md", "Settings of all brokers")
+    with load.step("change a setting"):
+        cluster.shell(lines)
+    for number in range(1, count + 1):
+        settings = cluster.engine.docker("exec", cluster.container(number), "docker-entrypoint",
+                                         "config", "-")
+        expect(f"broker {number} has the setting",
+               re.findall(r"^auto.create.topics.enable\W+(\w+)", settings, re.M), ["false"])
+    (topic,) = cluster.metadata(cluster.host_kcat, "-t", "unasked")["topics"]
+    expect("a topic is not created", topic.get("error"), "Broker: Unknown topic or partition")
 
 
 def add(cluster, load, number):
@@ -182,20 +200,18 @@ def grow_and_shrink(cluster, variables=""):
             remove(cluster, load, number)
         plain_up_changes_nothing(cluster)
         add(cluster, load, 4)
+        change_a_setting(cluster, load, 4)
 
 
 def upgrade(cluster, variables):
     """The last release makes the volumes, with its own file and image."""
     cluster.check_out_release(f"{cluster.engine.dir}/before")
     cluster.engine.docker("tag", "millrace-before", "millrace")
-    start(cluster, variables)
+    start(cluster, variables, "docker compose up -d")
     cluster.shell(f"{OUTSIDE} {variables} docker compose up -d broker-4 broker-5")
     cluster.await_healthy(4, 5)
     cluster.check_out()
     with Load(cluster, "load") as load:
-        if "MILLRACE_IMAGE" in variables:
-            with load.step("the new file with the old image"):
-                cluster.shell("deploy/compose up")
         (lines,) = blocks("docs/container.md", "Upgrading with Compose")
         with load.step("upgrade"):
             cluster.shell("export MILLRACE_IMAGE=millrace\n" * ("MILLRACE_IMAGE" in variables) +

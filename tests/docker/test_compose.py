@@ -2,54 +2,45 @@
 """Checks docker-compose.yml as Compose parses it, without an engine.
 
 The tests check what the nodes share, what must differ, and that every setting exists. They also run
-deploy/docker-setup in a folder that stands for its volumes.
+deploy/docker-setup in a folder that stands for its volumes, and the part of deploy/compose that
+writes .env.
 """
-import contextlib
-import fcntl
 import json
 import os
 import pathlib
 import re
 import shutil
+import signal
 import subprocess
 import sys
 import tempfile
 import unittest
 
-from composed import check_out_as_on_windows
-from engine import ROOT, SKIPPED, Failure, Skip, provided
-
-# Debian's docker-compose brings PyYAML for the system's Python, not for every python3.
-AS_JSON = "import json, sys, yaml; json.dump(yaml.safe_load(sys.stdin), sys.stdout)"
+from composed import OLDEST, blocks, check_out_as_on_windows, compose_programs
+from engine import ROOT, SKIPPED, Skip
 
 
-def compose_commands():
-    found = []
-    if shutil.which("docker-compose"):
-        found.append(["docker-compose"])
-    if shutil.which("docker") and subprocess.run(
-            ["docker", "compose", "version"], capture_output=True).returncode == 0:
-        found.append(["docker", "compose"])
-    with contextlib.suppress(Skip, Failure):
-        found.append([provided("lib/conda", "docker-compose") + "/docker-compose"])
-    return found
+def copy_files(folder):
+    """Copies what the manual says that docker-compose.yml needs."""
+    (folder / "deploy").mkdir(parents=True)
+    shutil.copy(f"{ROOT}/docker-compose.yml", folder)
+    for path in pathlib.Path(ROOT, "deploy").glob("compose-*"):
+        shutil.copy(path, folder / "deploy")
 
 
-def services(command, folder, **variables):
+def services(program, folder, **variables):
     """All services, with the .env of `folder`."""
-    shutil.copy(os.path.join(ROOT, "docker-compose.yml"), folder)
-    for path in pathlib.Path(ROOT, "deploy").glob("**/compose-*.yml"):
-        copy = folder / path.relative_to(ROOT)
-        copy.parent.mkdir(parents=True, exist_ok=True)
-        shutil.copy(path, copy)
-    environment = {k: v for k, v in os.environ.items() if not k.startswith(("MILLRACE", "COMPOSE"))}
-    profiles = [f"--profile=broker-{n}" for n in range(4, 10)]
-    text = subprocess.run([*command, "-p", "test", *profiles, "--profile=cli", "config"],
-                          cwd=folder, check=True, env={**environment, **variables},
-                          capture_output=True, text=True).stdout
-    parsed = subprocess.run(["/usr/bin/python3", "-c", AS_JSON], input=text, check=True,
-                            capture_output=True, text=True).stdout
-    return json.loads(parsed)["services"]
+    text = subprocess.check_output(
+        [program, "-p", "test", "--profile=*", "config", "--format=json"], cwd=folder,
+        env={"PATH": os.environ["PATH"], "HOME": folder, "PWD": folder, **variables})
+    return json.loads(text)["services"]
+
+
+def store_choices(folder, **variables):
+    """What deploy/compose does after `secrets` has succeeded."""
+    functions = pathlib.Path(ROOT, "deploy/compose").read_text().partition("# --- Commands")[0]
+    subprocess.run(["bash", "-c", f"{functions}store_choices", f"{ROOT}/deploy/compose"],
+                   cwd=folder, check=True, env={"PATH": os.environ["PATH"], **variables})
 
 
 def addresses(text):
@@ -59,49 +50,66 @@ def addresses(text):
 
 
 def published_port(service):
-    port = service["ports"][0] # a string in 1.29, a mapping in v2
-    if isinstance(port, dict):
-        return int(port["published"]), int(port["target"])
-    published, target = re.search(r"(\d+):(\d+)(?:/tcp)?$", port).groups()
-    return int(published), int(target)
+    port = service["ports"][0]
+    return int(port["published"]), int(port["target"])
 
 
 class Compose(unittest.TestCase):
-    command = None
+    program = None
 
     @classmethod
     def setUpClass(cls):
-        found = services(cls.command, cls.enterClassContext(tempfile.TemporaryDirectory()))
+        cls.folder = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory())).resolve()
+        copy_files(cls.folder)
+        found = services(cls.program, cls.folder)
         cls.secrets = found["secrets"]
         cls.nine = {name: s for name, s in found.items() if name.startswith("broker-")}
         cls.three = {name: s for name, s in cls.nine.items() if "profiles" not in s}
 
     def test_three_nodes_and_six_in_profiles(self):
         self.assertEqual(sorted(self.three), ["broker-1", "broker-2", "broker-3"])
-        self.assertEqual(self.nine["broker-4"]["profiles"], ["broker-4", "scale"])
-        for name in (f"broker-{n}" for n in range(5, 10)):
+        for name in (f"broker-{n}" for n in range(4, 10)):
             self.assertEqual(self.nine[name]["profiles"], [name])
+            self.assertEqual(self.nine[name]["environment"]["KAFKA_PROCESS_ROLES"], "broker")
+
+    def test_the_pages_name_the_oldest_compose_that_is_tested(self):
+        for page in "docker-compose.yml", "docs/container.md", "examples/spring/README.md":
+            named = re.findall(r"Compose (\S+) or later", pathlib.Path(ROOT, page).read_text())
+            self.assertEqual(set(named), {OLDEST.removesuffix(".0")}, page)
+
+    def test_only_the_backups_of_the_host_can_be_written(self):
+        mounts = {(name, mount["source"], mount.get("read_only", False))
+                  for name, service in services(self.program, self.folder).items()
+                  for mount in service["volumes"] if mount["type"] == "bind"}
+        backups = str(self.folder / "millrace-backup")
+        self.assertEqual(mounts, {("secrets", backups, False), ("cli", backups, False),
+                                  ("cli", str(self.folder), True)})
+
+    def test_the_manuals_line_gives_all_brokers_a_setting(self):
+        project = self.new_volumes() / "project"
+        (lines,) = blocks("docs/container.md", "Settings of all brokers")
+        subprocess.run(lines.splitlines()[0], shell=True, cwd=project, check=True)
+        found = services(self.program, project)
+        self.assertEqual({found[name]["environment"]["KAFKA_AUTO_CREATE_TOPICS_ENABLE"]
+                          for name in self.nine}, {"false"})
 
     def test_no_two_build_at_once_and_only_a_named_image_is_pulled(self):
-        folder = self.enterContext(tempfile.TemporaryDirectory())
-        found = services(self.command, folder)
+        found = services(self.program, self.folder)
         builders = {name for name, service in found.items() if "build" in service}
-        if subprocess.check_output([*self.command, "version", "--short"]).startswith(b"1."):
-            self.assertEqual(builders, set(found))  # in turn
-            return
         self.assertEqual(builders, {"broker-1", "cli"})
         self.assertEqual(found["cli"]["profiles"], ["cli"])  # so `up` leaves it out
         self.assertEqual({service["pull_policy"] for service in found.values()}, {"never"})
         # With `never`, broker-1 would build under that name. With `missing`, `pull` does nothing.
         for registry in "off", "on":
-            named = services(self.command, folder, MILLRACE_IMAGE="a:1", MILLRACE_REGISTRY=registry)
+            named = services(self.program, self.folder, MILLRACE_IMAGE="a:1",
+                             MILLRACE_REGISTRY=registry)
             self.assertEqual({service.get("pull_policy") for service in named.values()}, {None})
 
     def test_each_port_can_be_changed_and_is_remembered(self):
         volumes = self.new_volumes()
         ports = {f"MILLRACE_PORT_{n}".removesuffix("_1"): str(7000 + n) for n in range(1, 10)}
         self.up(volumes, **ports)
-        found = services(self.command, volumes / "project")
+        found = services(self.program, volumes / "project")
         for n in range(1, 10):
             node = found[f"broker-{n}"]
             told = addresses(node["environment"]["KAFKA_ADVERTISED_LISTENERS"])["OUTSIDE"][1]
@@ -113,8 +121,6 @@ class Compose(unittest.TestCase):
         (public,) = (volumes / "clients").iterdir()
         self.assertEqual(public.read_text(), (volumes / "secrets/authority.pem").read_text())
         self.assertEqual(public.stat().st_mode & 0o777, 0o644)
-        shutil.rmtree(volumes / "clients")  # as with the docker-compose.yml of a release
-        self.assertTrue(self.is_closed(volumes))
 
     def test_the_metrics_have_one_lasting_password_while_the_cluster_is_closed(self):
         volumes = self.new_volumes()
@@ -161,15 +167,15 @@ class Compose(unittest.TestCase):
         with open(os.path.join(ROOT, "broker/core/config/config.def"), encoding="utf-8") as f:
             keys = set(re.findall(r'\(\w+, "([^"]+)"', f.read()))
         for node in self.nine.values():
-            for name in node["environment"]:
+            for name in node["environment"].keys() - {"MILLRACE_REGISTRY"}:
                 self.assertIn(name[len("KAFKA_"):].lower().replace("_", "."), keys)
 
     def set_up(self, volumes, same_container=False, **variables):
-        """Runs the service `secrets` in a folder, without chown. Returns the nodes' settings."""
+        """Runs the service `secrets` without chown and pauses. Returns the nodes' settings."""
         if not same_container:
-            (volumes / "env-is-written").unlink(missing_ok=True)
             (volumes / "has-refused").unlink(missing_ok=True)
-        script = 'millrace() { "$MILLRACE" "$@"; }; chown() { :; }; . "$0"'
+        script = ('millrace() { "$MILLRACE" "$@"; }; chown() { :; }; '
+                  'sleep() { SECONDS=$((SECONDS + 10)); }; . "$0"')
         subprocess.run(["bash", "-c", script, f"{ROOT}/deploy/docker-setup"], cwd=volumes,
                        check=True, capture_output=True, text=True,
                        env={**variables, **{k: os.environ[k] for k in ("PATH", "MILLRACE")}})
@@ -178,9 +184,11 @@ class Compose(unittest.TestCase):
         return text
 
     def up(self, volumes, **variables):
-        """The same with the variables that Compose gives it. Returns the broker 1 of this run."""
-        found = services(self.command, volumes / "project", **variables)
-        self.set_up(volumes, **{k: str(v) for k, v in found["secrets"]["environment"].items() if v})
+        """Stands for `deploy/compose up`. Returns the broker 1 of this run."""
+        found = services(self.program, volumes / "project", **variables)
+        given = found["secrets"].get("environment", {})  # 2.26 leaves out unset variables
+        self.set_up(volumes, **{name: value for name, value in given.items() if value})
+        store_choices(volumes / "project", **variables)
         return found["broker-1"]
 
     def refusal(self, step, volumes, **variables):
@@ -201,6 +209,7 @@ class Compose(unittest.TestCase):
         volumes = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         for name in re.findall(r"/volumes/([\w/-]+)", str(self.secrets["volumes"])):
             (volumes / name).mkdir(parents=True, exist_ok=True)
+        copy_files(volumes / "project")
         return volumes
 
     def test_a_new_cluster_is_closed_and_stays_so_when_its_secrets_are_lost(self):
@@ -272,7 +281,7 @@ class Compose(unittest.TestCase):
         self.assertNotIn("8081", str([node["ports"] for node in self.nine.values()]))
         volumes = self.new_volumes()
         self.up(volumes, MILLRACE_REGISTRY="on", MILLRACE_REGISTRY_PORT_2="7000")
-        found = services(self.command, volumes / "project")
+        found = services(self.program, volumes / "project")
         ports = [published_port({"ports": [p]}) for name in self.nine for p in found[name]["ports"]]
         self.assertEqual([outer for outer, inner in ports if inner == 8081], [8081, 7000, 8093])
         for name in self.nine:
@@ -281,27 +290,33 @@ class Compose(unittest.TestCase):
         self.assertEqual(self.up(volumes)["ports"], self.nine["broker-1"]["ports"])
 
     def test_only_changed_values_are_written_to_env(self):
-        volumes = self.new_volumes()
-        env = volumes / "project/.env"
-        self.set_up(volumes, MILLRACE_SECURITY="off")
+        project = self.new_volumes() / "project"
+        env = project / ".env"
+        store_choices(project, MILLRACE_SECURITY="off", MILLRACE_PASSWORD="p", MILLRACE_HOST="")
         self.assertFalse(env.exists())
         own = '# mine\nA="b c"\nMILLRACE_HOST="a" # why\nMILLRACE_IMAGE=m:${TAG}\n'
         env.write_text(own + "export MILLRACE_SECURITY=off")
-        self.set_up(volumes, MILLRACE_SECURITY="on", MILLRACE_HOST="a", MILLRACE_IMAGE="m:1")
+        store_choices(project, MILLRACE_SECURITY="on", MILLRACE_HOST="a", MILLRACE_IMAGE="m:1")
         self.assertEqual(env.read_text(), own + "export MILLRACE_SECURITY=on\n")
-        env.write_text("MILLRACE_HOST=edited")
-        self.set_up(volumes, same_container=True, MILLRACE_HOST="a")
-        self.assertEqual(env.read_text(), "MILLRACE_HOST=edited")
 
-    def test_a_change_that_cannot_reach_a_running_broker_is_refused(self):
+    def test_a_change_is_refused_while_a_broker_must_not_restart(self):
         volumes = self.new_volumes()
-        (volumes / "data-4/quorum").mkdir()
-        fcntl.flock(self.enterContext(open(volumes / "data-4/quorum/lock", "wb")), fcntl.LOCK_EX)
-        self.assertFalse(self.is_closed(volumes))
+        self.assertFalse(self.is_closed(volumes, "off"))
+        node = volumes / "secrets/node-4"
+        # The agent has no node beside it, so its check for a restart fails.
+        with subprocess.Popen([f"{ROOT}/deploy/docker-agent", node, "none"],
+                              stdin=subprocess.DEVNULL, start_new_session=True) as agent:
+            try:
+                (node / ".agent/orders").write_text("1 settings\n")
+                with open(node / ".agent/answers", encoding="ascii") as answers:
+                    answers.readline()  # it has its lock now
+                said = self.refusal(self.set_up, volumes, MILLRACE_SECURITY="on")
+            finally:
+                os.killpg(agent.pid, signal.SIGKILL)
         brokers = "broker-1 broker-2 broker-3 broker-4"
         self.assertIn(f"stop {brokers} && MILLRACE_SECURITY=on docker compose up -d {brokers}\n",
-                      self.refusal(self.set_up, volumes, MILLRACE_SECURITY="on"))
-        (volumes / "data-4/quorum/lock").unlink()  # as after `stop`; then comes `start`
+                      said)
+        # The broker has stopped, and `docker compose start` runs the same container again.
         self.refusal(self.set_up, volumes, same_container=True, MILLRACE_SECURITY="on")
         self.assertTrue(self.is_closed(volumes, "on"))
 
@@ -322,13 +337,14 @@ class Windows(unittest.TestCase):
 
 
 def main():
-    commands = compose_commands()
-    if not commands:
-        print("skipped: neither docker-compose nor docker compose is installed")
+    try:
+        programs = compose_programs(OLDEST)
+    except Skip as reason:
+        print(f"skipped: {reason}")
         return SKIPPED
     suite = unittest.defaultTestLoader.loadTestsFromTestCase(Windows)
-    for command in commands:
-        case = type(" ".join(command), (Compose,), {"command": command})
+    for name, program in zip(("Newest", "Oldest"), programs):
+        case = type(name, (Compose,), {"program": program})
         suite.addTests(unittest.defaultTestLoader.loadTestsFromTestCase(case))
     return 0 if unittest.TextTestRunner(verbosity=2).run(suite).wasSuccessful() else 1
 
