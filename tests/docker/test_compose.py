@@ -183,13 +183,18 @@ class Compose(unittest.TestCase):
                    for n in range(1, 10)}
         return text
 
-    def up(self, volumes, **variables):
-        """Stands for `deploy/compose up`. Returns the broker 1 of this run."""
+    def compose_up(self, volumes, **variables):
+        """The same with the variables that Compose gives it. Returns the broker 1 of this run."""
         found = services(self.program, volumes / "project", **variables)
         given = found["secrets"].get("environment", {})  # 2.26 leaves out unset variables
         self.set_up(volumes, **{name: value for name, value in given.items() if value})
-        store_choices(volumes / "project", **variables)
         return found["broker-1"]
+
+    def up(self, volumes, **variables):
+        """Stands for `deploy/compose up`."""
+        broker = self.compose_up(volumes, **variables)
+        store_choices(volumes / "project", **variables)
+        return broker
 
     def refusal(self, step, volumes, **variables):
         def files():
@@ -273,9 +278,16 @@ class Compose(unittest.TestCase):
                         MILLRACE_CONSOLE="9000", MILLRACE_IMAGE="other:1", MILLRACE_SECURITY="off")
         self.assertEqual(self.up(volumes), first)
         shutil.copytree(volumes / "project", later / "project", dirs_exist_ok=True)
-        self.assertIn("MILLRACE_BIND=127.0.0.1",
-                      self.refusal(self.up, later, MILLRACE_SECURITY="off"))
+        self.assertIn("without a login", self.refusal(self.up, later, MILLRACE_SECURITY="off"))
         self.up(later, MILLRACE_SECURITY="off", MILLRACE_BIND="0.0.0.0")
+
+    def test_an_address_that_was_overridden_once_does_not_publish_an_open_cluster(self):
+        volumes = self.new_volumes()
+        store_choices(volumes / "project", MILLRACE_BIND="0.0.0.0")
+        self.compose_up(volumes, MILLRACE_SECURITY="off", MILLRACE_BIND="127.0.0.1")
+        self.assertIn("without a login", self.refusal(self.compose_up, volumes))
+        self.compose_up(volumes, MILLRACE_BIND="0.0.0.0")
+        self.compose_up(volumes)
 
     def test_the_registry_takes_ports_only_while_it_is_on(self):
         self.assertNotIn("8081", str([node["ports"] for node in self.nine.values()]))
