@@ -30,6 +30,7 @@ services:
     working_dir: /volumes
     tmpfs: /var/lib/millrace # else each run leaves an empty volume behind
     volumes: [
+      "${PWD:-..}:/volumes/project:ro", # for .env
       ../millrace-backup:/volumes/backup,
       clients:/volumes/clients, # has the CA's certificate, for applications
       tier:/volumes/tier,

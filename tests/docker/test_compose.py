@@ -83,7 +83,8 @@ class Compose(unittest.TestCase):
                   for mount in service["volumes"] if mount["type"] == "bind"}
         backups = str(self.folder / "millrace-backup")
         self.assertEqual(mounts, {("secrets", backups, False), ("cli", backups, False),
-                                  ("cli", str(self.folder), True)})
+                                  ("cli", str(self.folder), True),
+                                  ("secrets", str(self.folder), True)})
 
     def test_the_manuals_line_gives_all_brokers_a_setting(self):
         project = self.new_volumes() / "project"
@@ -289,6 +290,16 @@ class Compose(unittest.TestCase):
         self.compose_up(volumes, MILLRACE_BIND="0.0.0.0")
         self.compose_up(volumes)
 
+    def test_a_line_of_env_does_not_open_a_cluster_that_was_closed_later(self):
+        volumes = self.new_volumes()
+        (volumes / "project/.env").write_text('export MILLRACE_SECURITY="off"\r\n')
+        self.compose_up(volumes)
+        self.assertIn("would open", self.refusal(self.compose_up, volumes, MILLRACE_SECURITY="on"))
+        (volumes / "project/.env").unlink()
+        self.compose_up(volumes, MILLRACE_SECURITY="on")
+        self.compose_up(volumes)
+        self.assertTrue((volumes / "data-1/.secured").exists())
+
     def test_the_registry_takes_ports_only_while_it_is_on(self):
         self.assertNotIn("8081", str([node["ports"] for node in self.nine.values()]))
         volumes = self.new_volumes()
@@ -307,9 +318,9 @@ class Compose(unittest.TestCase):
         store_choices(project, MILLRACE_SECURITY="off", MILLRACE_PASSWORD="p", MILLRACE_HOST="")
         self.assertFalse(env.exists())
         own = '# mine\nA="b c"\nMILLRACE_HOST="a" # why\nMILLRACE_IMAGE=m:${TAG}\n'
-        env.write_text(own + "export MILLRACE_SECURITY=off")
-        store_choices(project, MILLRACE_SECURITY="on", MILLRACE_HOST="a", MILLRACE_IMAGE="m:1")
-        self.assertEqual(env.read_text(), own + "export MILLRACE_SECURITY=on\n")
+        env.write_text(own + "export MILLRACE_PORT=1")
+        store_choices(project, MILLRACE_PORT="2", MILLRACE_HOST="a", MILLRACE_IMAGE="m:1")
+        self.assertEqual(env.read_text(), own + "export MILLRACE_PORT=2\n")
 
     def test_a_change_is_refused_while_a_broker_must_not_restart(self):
         volumes = self.new_volumes()
