@@ -138,9 +138,14 @@ struct follower *isr_find_follower(struct partition *p, int32_t node_id)
     return nullptr;
 }
 
+bool isr_lacks_start(const struct partition *p, const struct follower *f)
+{
+    return f->late_start > 0 && f->log_start_offset > partition_start_offset(p);
+}
+
 bool isr_must_start_over(const struct partition *p, const struct follower *f)
 {
-    return retention_follower_lacks_start(p, f) && !isr_maximal_has(p, f->node_id) &&
+    return isr_lacks_start(p, f) && !isr_maximal_has(p, f->node_id) &&
            !partition_is_under_min_isr(p);
 }
 
@@ -244,8 +249,8 @@ bool partition_is_replicated(const struct partition *p)
 /* Whether a member lacks the beginning of the log, and writes can go on without it. */
 static bool is_dispensable(const struct partition *p, const struct follower *f)
 {
-    return retention_follower_lacks_start(p, f) && in_isr(p, f->node_id) &&
-           !partition_is_under_min_isr(p) && !partition_is_at_min_isr(p);
+    return isr_lacks_start(p, f) && in_isr(p, f->node_id) && !partition_is_under_min_isr(p) &&
+           !partition_is_at_min_isr(p);
 }
 
 bool partition_is_settled(const struct partition *p, int64_t now_ms)
@@ -256,7 +261,7 @@ bool partition_is_settled(const struct partition *p, int64_t now_ms)
         const struct follower *f = &p->followers[i];
         if (!in_isr(p, f->node_id) && now_ms - f->fetch_ms <= isr_joining_ms(f))
             return false;
-        if (retention_start_is_unchecked(p, f) || is_dispensable(p, f))
+        if (is_dispensable(p, f))
             return false;
     }
     return !p->proposed && !p->state.successor.named && partition_is_replicated(p);

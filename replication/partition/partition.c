@@ -359,7 +359,9 @@ enum error_code partition_follower_fetched(struct partition *p, const struct fol
         return ERR_NONE;
 
     f->broker_epoch = fetch->broker_epoch;
-    retention_note_start(f, fetch->log_start_offset);
+    f->log_start_offset = fetch->log_start_offset;
+    if (f->log_start_offset < f->late_start) /* it has started over */
+        f->late_start = 0;
     if (isr_must_start_over(p, f)) {
         f->end_offset = -1;
         f->caught_up_ms = FOLLOWER_NEVER;

@@ -39,9 +39,9 @@ struct follower {
     int64_t leader_end_ms;    /* which came at this time */
     int refusals;             /* refused proposals to add it, since it was last in the ISR */
     int64_t refused_until_ms; /* it is not proposed before this time */
-    int64_t checked_start;    /* its log start when partition_check_starts() last looked */
     int64_t cut_from, cut_ms; /* where and when it was last told to truncate, in a mirror */
-    bool deleted_early;       /* what that found */
+    /* Its log start when ../tier/leave.c found that it has to copy the log anew; 0: it need not. */
+    int64_t late_start;
 };
 
 /* For how long after a fetch the high watermark may wait for a follower outside the ISR. A wait
@@ -143,13 +143,6 @@ bool tier_sends_to_tail(const struct partition *p, const struct follower_fetch *
 enum error_code tier_follow_tail(struct partition *p, const struct fetched *answer, int64_t now_ms,
                                  struct partition_effects *fx);
 
-/* --- partition_retention.c --- */
-
-void retention_note_start(struct follower *f, int64_t log_start_offset);
-bool retention_start_is_unchecked(const struct partition *p, const struct follower *f);
-/* Whether it has deleted records that the leader has, and that retention must keep. */
-bool retention_follower_lacks_start(const struct partition *p, const struct follower *f);
-
 /* --- partition_handover.c --- */
 
 static inline bool handover_runs(const struct partition *p)
@@ -170,8 +163,10 @@ void isr_reset(struct partition *p, int64_t now_ms);
  * the ISR has to catch up again before it can return. */
 void isr_update(struct partition *p, const struct partition_state *before);
 struct follower *isr_find_follower(struct partition *p, int32_t node_id);
-/* Whether a follower has to copy the log anew, because it lacks the beginning. It does so only
- * while no election can count on it. */
+/* Whether a follower has left out records that only the store had, and the tier is switched off. */
+bool isr_lacks_start(const struct partition *p, const struct follower *f);
+/* Whether such a follower has to copy the log anew now. It does so only while no election can count
+ * on it. */
 bool isr_must_start_over(const struct partition *p, const struct follower *f);
 /* Notes the position from which a follower fetched. */
 void isr_note_fetch(struct partition *p, struct follower *f, const struct follower_fetch *fetch,

@@ -44,7 +44,7 @@ static bool needs_ticks(const struct replica_entry *e, int64_t now_ms)
            !partition_is_settled(e->base.partition, now_ms);
 }
 
-static void tick_one(struct replica *r, struct age age)
+static void tick_one(struct replica *r)
 {
     struct replica_entry *e = ENTRY(r);
     struct partition_effects fx = {0};
@@ -53,7 +53,6 @@ static void tick_one(struct replica *r, struct age age)
     bool removed = state_is_removed(e->state), unwritten = false;
     if (r->partition != nullptr) {
         replica_note_places(e);
-        partition_check_starts(r->partition, age);
         partition_tick(r->partition, now_ms, &fx);
         replica_effects(e, &fx);
         if (e->flush == FLUSH_IDLE && flush_is_due(e))
@@ -71,7 +70,7 @@ static void tick_one(struct replica *r, struct age age)
         (void)replica_remove(e);
 }
 
-static void tick_busy(struct replicas *rs, struct age age)
+static void tick_busy(struct replicas *rs)
 {
     mutex_lock(&rs->busy_lock);
     struct replica_keys busy = rs->busy;
@@ -81,7 +80,7 @@ static void tick_busy(struct replicas *rs, struct age age)
         const struct replica_key *key = &busy.keys.items[i];
         struct replica *r = replicas_find(rs, key->topic_id, key->index);
         if (r != nullptr)
-            tick_one(r, age);
+            tick_one(r);
         replica_unref(r);
     }
     vec_deinit(&busy.keys);
@@ -116,10 +115,10 @@ void background_run(void *arg)
     replicas_each(rs, first_tick_ask, nullptr);
     while (!rest_for(&rs->rest, tick_ms(rs))) {
         int64_t now_ms = clock_monotonic_ms();
-        struct age age = replicas_age(rs);
+        (void)replicas_age(rs); /* so the clock notices a jump when it happens (age_clock.h) */
         bool asked = atomic_exchange(&rs->checkpoint_now, false);
         unsigned chores = 0;
-        tick_busy(rs, age);
+        tick_busy(rs);
         if (asked || now_ms - checkpoint_ms >= rs->options.checkpoint_interval_ms) {
             checkpoint_ms = now_ms;
             chores |= CHORE_CHECKPOINT;

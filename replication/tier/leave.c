@@ -56,14 +56,13 @@ static bool order_copy(struct partition *p)
 {
     struct follower *next = nullptr;
     FOR_EACH (f, p->followers, p->state.replicas_count) {
-        if (retention_follower_lacks_start(p, f))
+        if (isr_lacks_start(p, f))
             return false;
         next = f->log_start_offset > p->tier.start_offset ? f : next;
     }
     if (next == nullptr || p->state.isr_count < p->state.replicas_count)
         return false;
-    next->checked_start = next->log_start_offset;
-    next->deleted_early = true;
+    next->late_start = next->log_start_offset;
     return true;
 }
 

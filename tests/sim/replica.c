@@ -348,12 +348,6 @@ static void tick(struct sim *s, struct replica *r)
     flush_start(s, r);
 }
 
-static void retention(struct sim *s, struct replica *r)
-{
-    partition_check_starts(r->partition, node_age(s, r->node));
-    (void)partition_apply_retention(r->partition, node_age(s, r->node));
-}
-
 void replica_remove_deleted(struct sim *s, struct replica *r)
 {
     if (!r->offline)
@@ -446,6 +440,6 @@ void replica_step(struct sim *s, struct replica *r)
     if (s->now_ms % 50 == r->node)
         tick(s, r);
     if (s->now_ms % 250 == r->node)
-        retention(s, r);
+        (void)partition_apply_retention(r->partition, node_age(s, r->node));
     produce_check(s, r);
 }

@@ -1,6 +1,7 @@
-/* Which replica deletes by age, and what a leader does about a follower that deleted too early. */
+/* Which replica deletes by age, and what a leader does about a follower that lacks the start. */
 #include "tests/unit/replication/log/log_fixture.h"
 
+#include "replication/partition/partition_internal.h"
 #include "replication/partition/partition_retention.h"
 
 constexpr int RETENTION_MS = 3600000;
@@ -78,23 +79,24 @@ LOG_TEST(a_follower_deletes_what_its_leader_deleted)
     partition_free(p);
 }
 
-/* Node 3 deletes all records. Returns the size of the ISR that the leader then wants. */
-static int isr_after_deletion(struct partition *p, int64_t now_ms)
+/* Node 3 has no record on its disk, and has to copy the log anew because the tier is switched off.
+ * Returns the size of the ISR that the leader then wants. */
+static int isr_after_order(struct partition *p)
 {
     struct partition_effects fx = {0};
     assert_int_equal(fetch(p, 3, RECORDS, RECORDS, &fx), ERR_NONE);
-    assert_false(partition_is_settled(p, clock_ms));
-    partition_check_starts(p, (struct age){now_ms, true});
+    assert_true(partition_is_settled(p, clock_ms));
+    isr_find_follower(p, 3)->late_start = RECORDS;
     partition_tick(p, clock_ms, &fx);
     assert_int_equal(partition_is_settled(p, clock_ms), !fx.propose);
     return fx.propose ? fx.proposal.isr_count : 3;
 }
 
-LOG_TEST(a_follower_that_deleted_too_early_leaves_the_isr_and_copies_anew)
+LOG_TEST(a_follower_that_lacks_the_start_leaves_the_isr_and_copies_anew)
 {
     struct partition *p = leader_open(2);
     struct partition_effects fx = {0};
-    assert_int_equal(isr_after_deletion(p, WRITTEN_MS), 2);
+    assert_int_equal(isr_after_order(p), 2);
     assert_int_equal(fetch(p, 3, RECORDS, RECORDS, &fx), ERR_NONE); /* it may still be a member */
     apply(p, 1, 1, 2);
     clock_ms += 5000; /* the pause between two proposals */
@@ -106,16 +108,9 @@ LOG_TEST(a_follower_that_deleted_too_early_leaves_the_isr_and_copies_anew)
     partition_free(p);
 }
 
-LOG_TEST(it_stays_if_the_records_are_old)
-{
-    struct partition *p = leader_open(2);
-    assert_int_equal(isr_after_deletion(p, RETENTION_MS), 3);
-    partition_free(p);
-}
-
 LOG_TEST(it_stays_if_writes_need_it)
 {
     struct partition *p = leader_open(3);
-    assert_int_equal(isr_after_deletion(p, WRITTEN_MS), 3);
+    assert_int_equal(isr_after_order(p), 3);
     partition_free(p);
 }
