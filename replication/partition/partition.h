@@ -200,7 +200,6 @@ struct follower_fetch {
     int32_t last_fetched_epoch; /* -1: not given */
     int64_t log_start_offset;   /* the follower's own log start, as stored on its disk */
     int64_t sent_offset;        /* how far a stream has sent; it proves nothing. 0: no stream */
-    bool pauses;                /* it wants no records for now; older followers do that */
 };
 
 /* Notes a follower's position, which may advance the high watermark and expand the ISR. Nothing is

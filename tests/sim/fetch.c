@@ -5,7 +5,6 @@ constexpr int FETCH_BYTES = 2048;
 #define FETCH_BYTES_HEALING                                                                        \
     (8 * FETCH_BYTES) /* lets a lagging follower catch up with fast producers */
 constexpr int FETCH_TIMEOUT_MS = 150;
-constexpr int PAUSE_MS = 40;
 
 void fetch_send(struct sim *s, struct replica *r)
 {
@@ -17,7 +16,6 @@ void fetch_send(struct sim *s, struct replica *r)
     if (r->fetch_id[leader] != 0 && s->now_ms - r->fetch_sent_ms[leader] < FETCH_TIMEOUT_MS)
         return;
     f.log_start_offset = log_stored_start_offset(partition_log(r->partition));
-    f.pauses = s->seed % 4 == 3 && !s->healing && (s->now_ms / PAUSE_MS + r->node) % 4 == 0;
     struct message *m = message_new(MSG_FETCH, r->node, leader);
     m->index = r->index;
     m->fetch = f;
@@ -67,7 +65,7 @@ struct message *fetch_answer(struct sim *s, struct replica *r, const struct mess
                                      .tells_end = stream != nullptr};
     int64_t offset = stream != nullptr ? stream->offset : m->fetch.fetch_offset;
     int32_t epoch = stream != nullptr ? stream->epoch : m->fetch.last_fetched_epoch;
-    if (m->fetch.pauses)
+    if (m->window_is_full)
         limits.bytes_max = -1;
     enum error_code err = partition_check_leader(p, m->fetch.leader_epoch);
     if (err == ERR_NONE)

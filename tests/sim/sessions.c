@@ -240,7 +240,7 @@ static bool part_read(struct sim *s, struct replica *r, struct session *session,
     struct message m = {.from = answer->to, .fetch = session->fetches[r->index]};
     m.fetch.broker_epoch = session->broker_epoch;
     m.fetch.sent_offset = sent->streams ? sent->offset : 0;
-    m.fetch.pauses = streams && !sender_may_send(&session->sender, sent);
+    m.window_is_full = streams && !sender_may_send(&session->sender, sent);
     struct message *part = answer->parts[r->index] =
         fetch_answer(s, r, &m, sent->streams ? sent : nullptr, proves);
     bool fails = part->fetched.error_code != ERR_NONE || partition_fetched_cuts(&part->fetched);

@@ -170,6 +170,7 @@ struct message {
     int16_t acks;
     int producer;
     struct follower_fetch fetch;
+    bool window_is_full; /* the leader answers `fetch` without records */
     struct fetched fetched;
     int32_t session_id;
     bool goes_on, repeated; /* of a stream's answer: more may follow; it is a late copy */

@@ -89,12 +89,6 @@ static void read_fill(struct request *req, const struct partition_read *read,
     round->bytes_left -= (int32_t)MIN(round->bytes_left, file->size + aborted);
 }
 
-/* Whether a follower only tells its position. Those of version 0.2 do so while they are busy. */
-static bool pauses(const struct fetch_state *st, const struct fetch_want *w)
-{
-    return st->replica_id >= 0 && w->bytes_max == 0;
-}
-
 bool fetch_streams(const struct fetch_state *st, const struct fetch_want *w)
 {
     return st->plan.streams && w->sending.streams;
@@ -108,7 +102,7 @@ int64_t fetch_read_offset(const struct fetch_state *st, const struct fetch_want 
 bool fetch_gets_no_records(const struct request *req, const struct fetch_state *st, int i)
 {
     const struct fetch_want *w = &st->plan.wants[i];
-    return st->put_off[i] || w->was_sent || pauses(st, w) || req->awaits_output;
+    return st->put_off[i] || w->was_sent || req->awaits_output;
 }
 
 struct follower_fetch fetch_position_of(const struct fetch_state *st, const struct fetch_want *w)
@@ -119,8 +113,7 @@ struct follower_fetch fetch_position_of(const struct fetch_state *st, const stru
                                    .fetch_offset = w->fetch_offset,
                                    .last_fetched_epoch = w->last_fetched_epoch,
                                    .log_start_offset = w->log_start_offset,
-                                   .sent_offset = fetch_streams(st, w) ? w->sending.offset : 0,
-                                   .pauses = pauses(st, w)};
+                                   .sent_offset = fetch_streams(st, w) ? w->sending.offset : 0};
 }
 
 bool fetch_reads_any_role(const struct request *req, const struct fetch_state *st)
