@@ -42,7 +42,6 @@ struct partition_mirroring {
     enum partition_writers writers;
     bool cuts, holds, keeps_longer;
     bool consistent; /* a failover may cut it at held_offset, and without that anywhere */
-    bool corrects;   /* the leader may have end_offset raised, and lost_offset lowered */
     int32_t end_epoch, own_epoch;
     int64_t end_offset, lost_offset, lost_end_offset, held_offset;
     struct slice commits; /* valid during partition_apply() only */

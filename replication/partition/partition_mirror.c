@@ -176,7 +176,7 @@ static void end_cover(const struct partition_mirroring *m, const struct batch_he
 {
     int32_t epoch = m->end_epoch >= 0 ? MAX(m->end_epoch, h->leader_epoch) : -1;
     int64_t offset = MAX(m->end_offset, batch_next_offset(h));
-    if (m->cuts && m->corrects && h->leader_epoch >= 0 && h->leader_epoch < m->own_epoch &&
+    if (m->cuts && h->leader_epoch >= 0 && h->leader_epoch < m->own_epoch &&
         (offset > m->end_offset || epoch > m->end_epoch))
         *need = (struct mirror_need){.kind = NEED_END, .epoch = epoch, .offset = offset};
 }
@@ -355,7 +355,7 @@ static enum error_code approach(struct partition *p, int64_t asked, int64_t base
         *need = (struct mirror_need){.kind = NEED_HISTORY, .offset = end};
     else if (to - end > FILLED_MAX)
         need_cut(p, NEED_ANEW, to, to, need);
-    else if (end < m->lost_offset && m->corrects)
+    else if (end < m->lost_offset)
         *need = (struct mirror_need){
             .kind = NEED_LOST, .offset = end, .end_offset = m->lost_end_offset};
     else if (to - end < open_count(p) && log_start_offset(p->log) < end)
@@ -409,7 +409,7 @@ static enum error_code append(struct partition *p, struct mirror_position at,
         caught_up ? asked_ms : MAX(p->mirror.current_ms, MIN(s.max_timestamp, asked_ms));
     p->mirror.fresh = p->mirror.fresh && !caught_up;
     /* This log does not tell a later leader that the copy has begun, so the metadata has to. */
-    if (answer->high_watermark == 0 && p->state.mirror.end_offset < 0 && p->state.mirror.corrects)
+    if (answer->high_watermark == 0 && p->state.mirror.end_offset < 0)
         then = (struct mirror_need){.kind = NEED_END, .epoch = -1};
     *need = then;
     return s.err;

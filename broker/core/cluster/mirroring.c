@@ -2,7 +2,6 @@
 #include "broker/core/cluster/mirroring.h"
 
 #include "coord/image/image_mirrors.h"
-#include "coord/image/level.h"
 
 static enum partition_writers writers_of(const struct image_topic *topic)
 {
@@ -27,7 +26,6 @@ struct partition_mirroring mirroring_of(const struct image *img, const struct im
                                         .holds = p.held_offset >= 0,
                                         .keeps_longer = slice_equals_text(keeps, "true"),
                                         .consistent = !slice_is_null(consistent),
-                                        .corrects = level_of(img) >= LEVEL_MIRROR_CORRECTIONS,
                                         .end_epoch = p.end_epoch,
                                         .own_epoch = p.own_epoch,
                                         .end_offset = p.end_offset,

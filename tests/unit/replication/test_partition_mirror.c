@@ -159,7 +159,7 @@ LOG_TEST(a_leader_that_ends_before_the_lost_range_has_that_begin_earlier)
 {
     struct partition *p = leader_with_transactions();
     struct partition_mirroring m = {
-        .writers = WRITERS_SOURCE, .corrects = true, .lost_offset = 8, .lost_end_offset = 20};
+        .writers = WRITERS_SOURCE, .lost_offset = 8, .lost_end_offset = 20};
     lead(p, 3, m);
     struct mirror_need need = source_offers(p, 0);
     assert_true(need.kind == NEED_LOST && need.offset == 6 && need.end_offset == 20);
@@ -266,7 +266,6 @@ LOG_TEST(what_is_copied_after_a_failback_is_not_cut_again)
 {
     struct partition *p = leader_with_transactions();
     struct partition_mirroring m = FAILS_BACK;
-    m.corrects = true;
     for (int i = 0; i < 9; i++)
         lead(p, 3, m);
     struct mirror_need need = source_offers(p, 3);
@@ -545,8 +544,8 @@ LOG_TEST(a_leader_begins_anew_if_a_crash_has_interrupted_the_cut_of_a_failback)
              (struct partition_mirroring){
                  .writers = WRITERS_SOURCE, .cuts = true, .end_offset = 2, .own_epoch = 1});
         assert_int_equal(log_end_offset(p->log), 2); /* the source may be lost */
-        assert_int_equal(compacted_source_sends(p, 2, 4, 0).kind,
-                         i == 1 ? NEED_ANEW : NEED_NOTHING);
+        /* The batch is of an epoch before the promotion, so the copy goes on by rule 7. */
+        assert_int_equal(compacted_source_sends(p, 2, 4, 0).kind, i == 1 ? NEED_ANEW : NEED_END);
         leader_delete(p);
     }
 }
