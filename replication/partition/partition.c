@@ -26,6 +26,7 @@ struct partition *partition_new(int32_t node_id, struct slice topic, struct uuid
     p->index = index;
     p->config = *config;
     p->log = log;
+    p->mirror = mirror_state_new();
     p->state.leader = -1;
     p->state.leader_epoch = -1;
     p->state.partition_epoch = -1;
@@ -42,6 +43,7 @@ void partition_free(struct partition *p)
     if (p->log != nullptr)
         log_close(p->log);
     free(p->topic);
+    free(p->mirror);
     free((void *)p->tier.index.data);
     free(p);
 }
@@ -68,12 +70,12 @@ void partition_configure(struct partition *p, const struct partition_config *con
 
 /* --- Roles --- */
 
-static enum error_code become_leader(struct partition *p, int64_t now_ms,
-                                     struct partition_effects *fx)
+static enum error_code become_leader(struct partition *p, const struct partition_state *before,
+                                     int64_t now_ms, struct partition_effects *fx)
 {
     bool writes = !partition_is_mirrored(p) || MUTANT(MUTANT_MIRROR_BEGINS_EPOCH);
     p->compare.step = COMPARE_DONE;
-    enum error_code err = mirror_before_leading(p, fx);
+    enum error_code err = mirror_before_leading(p, before, fx);
     p->epoch_start_offset = log_end_offset(p->log);
     if (err == ERR_NONE)
         err = purges_lead(p);
@@ -95,15 +97,14 @@ static enum error_code become_leader(struct partition *p, int64_t now_ms,
 static enum error_code become_follower(struct partition *p, int64_t now_ms,
                                        struct partition_effects *fx)
 {
-    p->proposed = false;
-    p->mirror = (struct partition_mirror){0};
+    p->proposed = p->unready = false;
     LOG_INFO("became follower", "topic=%s partition=%d leader=%d leader_epoch=%d end=%lld",
              p->topic, p->index, p->state.leader, p->state.leader_epoch,
              (long long)log_end_offset(p->log));
     if (MUTANT(MUTANT_TRUNCATE_TO_WATERMARK) && p->state.leader >= 0)
         return partition_cut(p, &(struct cut){CUT_DIVERGED, p->high_watermark, .wall_ms = now_ms},
                              fx);
-    enum error_code err = mirror_cut(p, fx);
+    enum error_code err = mirror_before_following(p, fx);
     partition_compare_begin(p);
     return err;
 }
@@ -126,7 +127,7 @@ enum error_code partition_apply(struct partition *p, const struct partition_stat
     bool newer = is_newer(p, state);
     if (!newer && state->partition_epoch != p->state.partition_epoch)
         return ERR_NONE;
-    if (!newer && !p->mirror.unready) {
+    if (!newer && !p->unready) {
         p->state.absent = state->absent;
         p->state.fails_over = state->fails_over;
         p->state.has_eligible = state->has_eligible;
@@ -147,13 +148,10 @@ enum error_code partition_apply(struct partition *p, const struct partition_stat
     p->state = *state;
     p->state.tier = (struct partition_tier){0};
     enum partition_role role = state->leader == p->node_id ? PARTITION_LEADER : PARTITION_FOLLOWER;
-    if (state->leader_epoch > before.leader_epoch || p->mirror.unready) {
+    if (state->leader_epoch > before.leader_epoch || p->unready) {
         p->role = role;
         fx->role_changed = true;
-        /* The sites have changed sides, so what the former source has told is void. */
-        if (state->mirror.own_epoch != before.mirror.own_epoch)
-            p->mirror = (struct partition_mirror){0};
-        err = role == PARTITION_LEADER ? become_leader(p, now_ms, fx)
+        err = role == PARTITION_LEADER ? become_leader(p, &before, now_ms, fx)
                                        : become_follower(p, now_ms, fx);
     } else if (role == PARTITION_LEADER) {
         isr_update(p, &before);
@@ -180,8 +178,8 @@ static enum error_code check_append(const struct partition *p, const struct batc
     if (partition_tier_is_unchecked(p))
         return ERR_KAFKA_STORAGE_ERROR;
     enum error_code err = mirror_check_append(p, header);
-    if (err == ERR_NONE && acks == -1 && partition_is_under_min_isr(p))
-        return ERR_NOT_ENOUGH_REPLICAS;
+    if (err == ERR_NONE && (p->unready || (acks == -1 && partition_is_under_min_isr(p))))
+        return ERR_NOT_ENOUGH_REPLICAS; /* clients try again after this one */
     return err;
 }
 
@@ -301,33 +299,6 @@ static bool is_out_of_range(const struct partition *p, int32_t epoch, int64_t of
             (offset > log_start_offset(p->log) || offset < p->tier.end_offset));
 }
 
-/* Records that a mirror has converted have no leader epoch. A follower may have got more of them
- * than the leader that was promoted, whose own records have these offsets now. */
-static bool has_copied_more(const struct partition *p, const struct follower_fetch *fetch)
-{
-    const struct partition_mirroring *m = &p->state.mirror;
-    if (fetch->last_fetched_epoch >= 0 || m->own_epoch == 0 || m->end_epoch >= 0)
-        return false;
-    int64_t first = log_first_epoch_start(p->log);
-    return first >= 0 && fetch->fetch_offset > first &&
-           fetch->fetch_offset > MAX(fetch->log_start_offset, p->tier.end_offset);
-}
-
-/* Whether the follower is told to truncate, or was just told so. A mirror's log grows by the same
- * records that the follower is about to remove. So the same fetch again would seem to prove that it
- * has them. */
-static bool may_truncate(const struct partition *p, struct follower *f, int64_t offset, bool told,
-                         int64_t now_ms)
-{
-    if (told && partition_is_mirrored(p)) {
-        f->cut_from = offset;
-        f->cut_ms = now_ms;
-    } else if (offset != f->cut_from || now_ms - f->cut_ms >= FOLLOWER_CUT_MS) {
-        f->cut_from = 0;
-    }
-    return told || (f->cut_from > 0 && !MUTANT(MUTANT_MIRROR_COUNTS_CUT));
-}
-
 enum error_code partition_follower_fetched(struct partition *p, const struct follower_fetch *fetch,
                                            int64_t now_ms, struct partition_effects *fx)
 {
@@ -349,8 +320,9 @@ enum error_code partition_follower_fetched(struct partition *p, const struct fol
         return ERR_OFFSET_MOVED_TO_TIERED_STORAGE;
     bool outside =
         !differs && (is_out_of_range(p, fetch->last_fetched_epoch, fetch->fetch_offset) ||
-                     has_copied_more(p, fetch));
-    if (may_truncate(p, f, fetch->fetch_offset, differs || outside, now_ms))
+                     mirror_has_copied_more(p, fetch));
+    bool told = differs || outside;
+    if (mirror_awaits_cut(p, f, fetch->fetch_offset, told, now_ms) || told)
         return outside ? ERR_OFFSET_OUT_OF_RANGE : ERR_NONE;
 
     /* This fetch does not name a broker epoch, although earlier ones did. It may be the last fetch
@@ -543,18 +515,10 @@ enum error_code partition_read_within(struct partition *p, int64_t offset,
     return err;
 }
 
-/* The other site takes over at the end that a sealed leader tells it. Records above that would be
- * set aside, though they are acknowledged with acks=1, or soon will be with acks=all. */
-static bool is_sealing(const struct partition *p)
-{
-    return p->state.mirror.writers == WRITERS_TRANSACTIONS &&
-           p->high_watermark < log_end_offset(p->log);
-}
-
 static enum error_code list_latest(const struct partition *p, enum partition_read_upto upto,
                                    int64_t *offset)
 {
-    if (!knows_committed_end(p) || is_sealing(p))
+    if (!knows_committed_end(p) || mirror_is_sealing(p))
         return ERR_OFFSET_NOT_AVAILABLE;
     *offset = read_end(p, upto);
     return ERR_NONE;

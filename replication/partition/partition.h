@@ -23,30 +23,11 @@
 #include "proto/missed_marker.h"
 #include "proto/validate.h"
 #include "replication/log/log.h"
+#include "replication/partition/partition_mirroring.h"
 
 struct fetcher_position;
 
 constexpr int REPLICAS_MAX = 32; /* the most replicas that a partition may have */
-
-/* Who may append to a partition. */
-enum partition_writers {
-    WRITERS_CLIENTS,
-    WRITERS_SOURCE,      /* a mirror's source */
-    WRITERS_SOURCE_LAST, /* likewise, but clients soon may */
-    WRITERS_TRANSACTIONS /* only transactions, until they have ended */
-};
-
-/* What the metadata says about a partition's mirror; all zero without one. The fields are those of
- * struct mirror_partition in coord/image/image_mirrors.h. */
-struct partition_mirroring {
-    enum partition_writers writers;
-    bool cuts, holds, keeps_longer;
-    bool consistent; /* a failover may cut it at held_offset, and without that anywhere */
-    int32_t end_epoch, own_epoch;
-    int64_t end_offset, lost_offset, lost_end_offset, held_offset;
-    struct slice commits; /* valid during partition_apply() only */
-    int64_t wall_ms;      /* the time for markers that it writes */
-};
 
 /* The head of a tiered partition, copied from the metadata (partition_tier.h). The store has the
  * records [start_offset, end_offset). All is 0 if there is no head. */

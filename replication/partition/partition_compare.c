@@ -1,7 +1,6 @@
 /* See partition_compare.h. */
 #include "replication/partition/partition_compare.h"
 
-#include "proto/base/logging.h"
 #include "proto/records.h"
 #include "replication/log/log_parts.h"
 #include "replication/partition/cut.h"
@@ -10,22 +9,12 @@
 /* A mirror takes no higher offset from its source. */
 constexpr int64_t BEYOND_ALL_LOGS = INT64_MAX / 4 * 3;
 
-static bool is_or_was_mirrored(const struct partition *p)
-{
-    return partition_is_mirrored(p) || p->state.mirror.own_epoch > 0;
-}
-
-/* A log was compared before it got records of this cluster. */
-static bool compares_batches(const struct partition *p)
-{
-    return is_or_was_mirrored(p) && !mirror_has_own_records(p);
-}
-
-/* The first transaction of step 3 that begins at or after `offset`; INT64_MAX: there is none. */
+/* The first transaction of step 2 that begins at or after `offset`; INT64_MAX: there is none. */
 static int64_t next_open(const struct partition *p, int64_t offset)
 {
     const struct producers *ps = log_producers(p->log);
-    if (!p->config.log.compact_enabled || !(compares_batches(p) || p->config.unclean_elections))
+    if (!p->config.log.compact_enabled ||
+        !(mirror_compares_batches(p) || p->config.unclean_elections))
         return INT64_MAX;
     FOR_EACH (txn, ps->txns.items, (ptrdiff_t)ps->txns.count)
         if (txn->last_offset < 0 && txn->first_offset >= offset)
@@ -33,20 +22,10 @@ static int64_t next_open(const struct partition *p, int64_t offset)
     return INT64_MAX;
 }
 
-/* The first offset of step 2 from `offset` on; INT64_MAX: there is none. */
-static int64_t next_batch(const struct partition *p, int64_t offset)
-{
-    const struct partition_mirroring *m = &p->state.mirror;
-    int64_t from = p->compare.batches_offset;
-    if (!compares_batches(p))
-        return INT64_MAX;
-    return MAX(offset, offset < m->lost_end_offset ? MIN(from, m->lost_offset) : from);
-}
-
 static int64_t next_offset(const struct partition *p)
 {
     int64_t offset = MAX(p->compare.offset, log_start_offset(p->log));
-    return MIN(next_open(p, offset), next_batch(p, offset));
+    return MIN(next_open(p, offset), mirror_next_batch(p, offset));
 }
 
 void partition_compare_begin(struct partition *p)
@@ -99,60 +78,14 @@ bool partition_is_comparing(const struct partition *p)
 
 /* --- Batches --- */
 
-static bool is_made_by_mirror(const struct batch_header *h)
-{
-    return mirror_is_filler(h) || mirror_is_gap_marker(h);
-}
-
-static bool is_emptied_by_compaction(const struct batch_header *h)
-{
-    return h->records_count == 0 && h->base_timestamp == BATCH_NO_TIMESTAMP;
-}
-
-static bool may_be_compacted(const struct batch_header *h)
-{
-    return h->records_count <= h->last_offset_delta || batch_has_delete_horizon(h);
-}
-
-/* For two batches that share an offset. Each replica compacts by itself, which changes a batch's
- * checksum but neither its offsets nor its producer. Two batches of the source are of different
- * histories if both their epochs and their contents differ. One of the two alone may be damage, and
- * that is no reason to cut. */
-static bool differ(const struct batch_header *a, const struct batch_header *b)
-{
-    bool copied = !is_made_by_mirror(a) && !is_made_by_mirror(b);
-    if (copied && (a->leader_epoch == b->leader_epoch || MIN(a->leader_epoch, b->leader_epoch) < 0))
-        return false;
-    if (a->base_offset != b->base_offset || a->last_offset_delta != b->last_offset_delta ||
-        a->producer_id != b->producer_id)
-        return true;
-    if (copied)
-        return a->crc != b->crc && !may_be_compacted(a) && !may_be_compacted(b);
-    if (batch_is_control(a) || batch_is_control(b))
-        return mirror_is_gap_marker(a) != mirror_is_gap_marker(b);
-    return a->crc != b->crc && !is_emptied_by_compaction(a) && !is_emptied_by_compaction(b);
-}
-
-/* Where to cut for two batches that differ. Epochs ascend, so up to its batch the leader has no
- * record of a later epoch. All of those go at once, and not one batch with each fetch. */
-static int64_t differ_from(const struct partition *p, const struct batch_header *ours,
-                           const struct batch_header *theirs)
-{
-    int64_t offset = MIN(ours->base_offset, theirs->base_offset), epoch_end;
-    if (is_made_by_mirror(ours) || is_made_by_mirror(theirs))
-        return offset;
-    log_epoch_end(p->log, theirs->leader_epoch, &(int32_t){0}, &epoch_end);
-    return MIN(offset, MAX(epoch_end, log_start_offset(p->log)));
-}
-
 struct walk {
     const struct partition *p;
     int64_t offset;           /* this log was seen up to here */
     struct slice rest, batch; /* of the leader */
     struct batch_header theirs;
-    int64_t end_offset;   /* of the leader's batches so far */
-    int64_t other_offset; /* where the logs differ; -1: nowhere */
-    enum cut_reason reason;
+    int64_t end_offset; /* of the leader's batches so far */
+    bool differs;
+    struct cut cut; /* where and why the logs differ */
 };
 
 static bool walk_on(struct walk *w)
@@ -164,10 +97,7 @@ static bool walk_on(struct walk *w)
     return true;
 }
 
-/* Whether a cut may take committed records from this replica, now or once it has left the ISR. If
- * min.insync.replicas cannot spare it, it would stay eligible, and might be elected without
- * them. */
-static bool can_be_spared(const struct partition *p)
+bool partition_can_be_spared(const struct partition *p)
 {
     const struct partition_state *s = &p->state;
     int others = s->isr_count - partition_node_in(s->isr, s->isr_count, p->node_id);
@@ -176,103 +106,53 @@ static bool can_be_spared(const struct partition *p)
            (!s->eligible && others >= MIN(p->config.min_insync_replicas, s->replicas_count));
 }
 
-/* Where step 4 begins; INT64_MAX: it is not taken. A replica compacts only what is committed. So
- * what this log lacks from here on was gone at the source when a former leader copied it. */
-static int64_t uncompacted_offset(const struct partition *p)
-{
-    if (!p->config.log.compact_enabled || !compares_batches(p) || !can_be_spared(p))
-        return INT64_MAX;
-    return MAX(p->high_watermark, log_cleaned_offset(p->log));
-}
-
-static int walk_end(struct walk *w, enum cut_reason reason, int64_t other_offset)
-{
-    w->reason = reason;
-    w->other_offset = other_offset;
-    return 1;
-}
-
 /* Returns 1 to stop. */
 static int see_own(void *arg, const struct log_found *found)
 {
     struct walk *w = arg;
     const struct batch_header *ours = &found->header, *theirs = &w->theirs;
-    int64_t open = can_be_spared(w->p) ? next_open(w->p, w->offset) : INT64_MAX;
-    int64_t uncompacted = MAX(w->offset, uncompacted_offset(w->p));
+    int64_t from = w->offset;
+    int64_t open = partition_can_be_spared(w->p) ? next_open(w->p, from) : INT64_MAX;
     w->offset = batch_next_offset(ours);
     /* Compaction has gone by a marker that is cut if this log lacks the batch, too. */
     while (open >= ours->base_offset && w->end_offset <= ours->base_offset) {
-        if (theirs->base_offset >= uncompacted && theirs->records_count > 0)
-            return walk_end(w, CUT_THINNER, theirs->base_offset);
-        if (!walk_on(w))
+        w->differs = mirror_judge_batch(w->p, from, nullptr, theirs, &w->cut);
+        if (w->differs || !walk_on(w))
             return 1;
     }
     bool lacks = theirs->base_offset > batch_last_offset(ours);
-    if (open < ours->base_offset || (open == ours->base_offset && lacks))
-        return walk_end(w, CUT_TXN_COMPACTED, open);
-    if (lacks || !compares_batches(w->p))
-        return 0;
-    if (differ(ours, theirs))
-        return walk_end(w, CUT_OTHER_BATCH, differ_from(w->p, ours, theirs));
-    if (theirs->base_offset >= uncompacted && theirs->records_count > ours->records_count)
-        return walk_end(w, CUT_THINNER, theirs->base_offset);
-    return 0;
+    if (open < ours->base_offset || (open == ours->base_offset && lacks)) {
+        w->cut = (struct cut){CUT_TXN_COMPACTED, .offset = open};
+        w->differs = true;
+    } else if (!lacks) {
+        w->differs = mirror_judge_batch(w->p, from, ours, theirs, &w->cut);
+    }
+    return w->differs;
 }
 
 enum error_code partition_compare_records(struct partition *p, int64_t offset, struct slice records,
                                           int64_t wall_ms, struct partition_effects *fx)
 {
-    struct walk w = {p, offset, .rest = records, .other_offset = -1};
+    struct walk w = {p, offset, .rest = records};
     if (!walk_on(&w))
         return ERR_NONE;
     int read_err = log_each_header(p->log, offset, see_own, &w);
     if (read_err < 0)
         return log_read_error(p->log, "compare with the leader", read_err);
-    if (w.other_offset < 0) {
+    if (!w.differs) {
         p->compare.offset = MAX(p->compare.offset, w.end_offset);
         return ERR_NONE;
     }
     if (!batch_crc_matches(w.batch))
         return ERR_CORRUPT_MESSAGE;
-    enum error_code err = follower_cut_back(p, w.reason, w.other_offset, wall_ms, fx);
+    enum error_code err = follower_cut_back(p, w.cut.reason, w.cut.offset, wall_ms, fx);
     /* The leader has the markers that went with that transaction, and sends them again. */
-    if (err == ERR_NONE && w.reason == CUT_TXN_COMPACTED)
+    if (err == ERR_NONE && w.cut.reason == CUT_TXN_COMPACTED)
         p->compare.step = COMPARE_DONE;
     return err;
 }
 
 /* --- Answers --- */
-
-static enum error_code set_uncompared_aside(struct partition *p, struct partition_effects *fx)
-{
-    char kept[FS_PATH_MAX];
-    struct cut cut = {CUT_UNCOMPARED, log_first_base_offset(p->log), .empties = true,
-                      .start_offset = p->tier.start_offset, .kept = kept};
-    enum error_code err = partition_cut(p, &cut, fx);
-    if (err == ERR_NONE)
-        LOG_WARN("a log that may have records of a lost range is set aside",
-                 "topic=%s partition=%d kept=%s", p->topic, p->index, kept);
-    return err;
-}
-
-/* Step 5. It goes by this replica's own head, because only the metadata that came with that tells
- * whether the commit of those records has waited for this replica. */
-static enum error_code skip_stored(struct partition *p, struct partition_effects *fx)
-{
-    const struct partition_state *s = &p->state;
-    struct partition_compare *c = &p->compare;
-    int64_t refused = next_offset(p), end = MIN(p->tier.end_offset, log_end_offset(p->log));
-    if (end <= refused)
-        return ERR_OFFSET_MOVED_TO_TIERED_STORAGE;
-    if (refused < c->batches_offset) /* the leader's disk may begin before the store's end */
-        c->offset = MIN(end, c->batches_offset);
-    else if (p->high_watermark >= end || s->eligible ||
-             partition_node_in(s->isr, s->isr_count, p->node_id))
-        c->offset = end;
-    else
-        return set_uncompared_aside(p, fx);
-    return ERR_NONE;
-}
 
 /* What the leader no longer has on its disk cannot be compared. If it refuses for another reason,
  * it will refuse the fetch from the log's end as well, and that answer counts. */
@@ -281,9 +161,9 @@ static enum error_code skip_refused(struct partition *p, const struct fetched *a
 {
     bool tiered = answer->error_code == ERR_OFFSET_MOVED_TO_TIERED_STORAGE;
     bool goes_on = p->compare.step == COMPARE_BATCHES;
-    if (goes_on && tiered && compares_batches(p) &&
-        next_offset(p) < p->state.mirror.lost_end_offset)
-        return skip_stored(p, fx);
+    enum error_code err;
+    if (goes_on && tiered && mirror_skips_stored(p, next_offset(p), &err, fx))
+        return err;
     int64_t start = answer->log_start_offset;
     if (tiered) /* a full answer has no tail */
         start = answer->tail_offset >= 0 ? answer->tail_offset : p->tier.end_offset;

@@ -47,15 +47,7 @@ int64_t partition_fixed_end(const struct partition *p)
     return p->tier.end_offset;
 }
 
-/* A failover aborts the transactions that are open at its point, also if they are committed later.
- * So their records must not replace older values. */
 int64_t partition_compactable_end(struct partition *p)
 {
-    int64_t end = partition_hold(p, DELETE_ON_DISK).offset;
-    if (mirror_may_take_back_markers(p))
-        return 0;
-    if (!partition_is_mirrored(p) || !p->state.mirror.consistent)
-        return end;
-    int64_t stable = log_last_stable_offset(p->log, p->high_watermark);
-    return MIN(end, partition_mirror_lasting(p, 0, stable));
+    return mirror_compactable_end(p, partition_hold(p, DELETE_ON_DISK).offset);
 }

@@ -4,9 +4,9 @@
 #pragma once
 
 #include "replication/partition/cut.h"
+#include "replication/partition/mirror_hooks.h"
 #include "replication/partition/partition.h"
 #include "replication/partition/partition_compare.h"
-#include "replication/partition/partition_mirror.h"
 
 /* How long the leader waits before it sends a refused proposal again, or proposes its follower
  * again. The pause doubles with each refusal, up to the second value. It saves space in the
@@ -23,9 +23,6 @@ constexpr int ISR_JOINING_LAG_MS = 4 * ISR_JOINING_WAIT_MS;
 /* A time long ago. The present time can be subtracted from it without an overflow. */
 constexpr int64_t FOLLOWER_NEVER = INT64_MIN / 2;
 
-/* An answer that tells a follower to truncate has arrived after this time, or never will. */
-constexpr int FOLLOWER_CUT_MS = 6000;
-
 /* What the leader knows of a replica in the current leader epoch. */
 struct follower {
     int32_t node_id;
@@ -39,7 +36,7 @@ struct follower {
     int64_t leader_end_ms;    /* which came at this time */
     int refusals;             /* refused proposals to add it, since it was last in the ISR */
     int64_t refused_until_ms; /* it is not proposed before this time */
-    int64_t cut_from, cut_ms; /* where and when it was last told to truncate, in a mirror */
+    int64_t cut_from, cut_ms; /* for mirror_awaits_cut() */
     /* Its log start when ../tier/leave.c found that it has to copy the log anew; 0: it need not. */
     int64_t late_start;
 };
@@ -88,6 +85,7 @@ struct partition {
     int64_t raised_watermark; /* the highest since the last cut, for partition_invariant() */
     int64_t clock_ms;         /* the latest monotonic time seen */
 
+    struct partition_mirror *mirror; /* owned; only ../mirror/ looks into it */
     struct partition_compare compare;
     const char *refused_cut; /* why the last cut was refused; NULL: it was made */
 
@@ -104,7 +102,7 @@ struct partition {
     int64_t awaited_since_ms; /* since this time */
 
     /* leader only */
-    struct partition_mirror mirror;
+    bool unready; /* it takes no batch, and begins to lead once more with the next image */
     int64_t epoch_start_offset;
     bool proposed;                           /* `proposal` is unsettled and in the maximal ISR */
     struct follower followers[REPLICAS_MAX]; /* in the order of state.replicas */

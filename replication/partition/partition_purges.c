@@ -52,14 +52,9 @@ static int64_t purged_below(const struct partition *p, struct log_purges purges)
     return MAX(purges.end_offset, log_purges(p->log).end_offset);
 }
 
-static bool is_or_was_mirrored(const struct partition *p)
-{
-    return partition_is_mirrored(p) || p->state.mirror.own_epoch > 0;
-}
-
 struct log_purges purges_of_refusal(const struct partition *p)
 {
-    return is_or_was_mirrored(p) ? log_purges(p->log) : (struct log_purges){0};
+    return mirror_is_or_was(p) ? log_purges(p->log) : (struct log_purges){0};
 }
 
 static bool is_of_leader(const struct partition *p, const struct fetched *answer)
@@ -123,7 +118,7 @@ enum error_code purges_follow(struct partition *p, const struct fetched *answer,
      * that an unclean election has replaced. A replica that may lead lacks none of those that
      * count. The watermark proves that it still may, because its metadata may be old. */
     bool current = may_lead && end >= answer->high_watermark &&
-                   (end >= purges.end_offset || is_or_was_mirrored(p));
+                   (end >= purges.end_offset || mirror_is_or_was(p));
     if (!current)
         err = begin_empty(p, answer, purged, fx);
     if (err == ERR_NONE && !MUTANT(MUTANT_PURGES_NOT_INHERITED))

@@ -34,7 +34,7 @@ enum error_code undeleted_after_leading(struct partition *p, struct partition_ef
             log_append(p->log, batch.data, batch.size, p->state.leader_epoch, u->wall_ms, &offset);
         buffer_deinit(&batch);
         if (err != ERR_NONE) {
-            p->mirror.unready = true; /* it takes no batch, and begins to lead once more */
+            p->unready = true;
             return err;
         }
         fx->appended = true;

@@ -1,7 +1,7 @@
 /* Runs the steps of partition_mirror.h on a replica. Any thread. */
 #pragma once
 
-#include "replication/partition/partition_mirror.h"
+#include "replication/mirror/partition_mirror.h"
 #include "replication/replicas/replicas.h"
 
 typedef enum error_code replica_step(void *arg, struct partition *p, struct partition_effects *fx);

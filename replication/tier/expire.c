@@ -5,6 +5,7 @@
 
 #include "proto/base/logging.h"
 #include "proto/base/mutant.h"
+#include "replication/mirror/partition_mirror.h"
 #include "replication/tier/job_internal.h"
 
 struct walk {

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "proto/base/backoff.h"
+#include "replication/mirror/partition_mirror.h"
 #include "replication/partition/partition_tier.h"
 #include "replication/tier/job_internal.h"
 

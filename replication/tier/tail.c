@@ -4,7 +4,7 @@
 #include <errno.h>
 
 #include "proto/base/crc32c.h"
-#include "replication/partition/partition_mirror.h"
+#include "replication/mirror/partition_mirror.h"
 #include "replication/partition/partition_tier.h"
 #include "replication/tier/job_internal.h"
 

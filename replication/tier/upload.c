@@ -3,7 +3,7 @@
 #include <errno.h>
 
 #include "proto/base/mutant.h"
-#include "replication/partition/partition_mirror.h"
+#include "replication/mirror/partition_mirror.h"
 #include "replication/partition/partition_tier.h"
 #include "replication/tier/object.h"
 

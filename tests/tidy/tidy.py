@@ -58,8 +58,8 @@ ROOM_MAY_INCLUDE = {
 }
 # Every folder of replication/. Each may include those before it, so no two include each other.
 REPLICATION_ROOMS = [f"replication/{room}" for room in (
-    "log/files", "log/segments", "log", "log/cleanup", "log/recovery", "partition", "queues",
-    "disk", "journal", "scrub", "tier", "replicas", "replicas/reads", "verify", "copy")]
+    "log/files", "log/segments", "log", "log/cleanup", "log/recovery", "partition", "mirror",
+    "queues", "disk", "journal", "scrub", "tier", "replicas", "replicas/reads", "verify", "copy")]
 # Subfolders of broker/: each may include those before it, and BROKER_SHARED. Only handlers and the
 # files in broker/ itself know the whole node. "features" stands for those that are not named.
 BROKER_ROOMS = (
@@ -84,8 +84,8 @@ GENERATED = {"proto/messages.h"}
 SOURCE_FOLDERS = ("proto", "replication", "coord", "broker", "cli")
 
 # Modules that get time, I/O and threads from their caller, so that the simulator controls them.
-PURE = re.compile(r"(replication/(partition/\w+|queues/\w+|replicas/waiters)|coord/groups/[\w/]+|"
-                  r"proto/(client|formats)/[\w/]+|"
+PURE = re.compile(r"(replication/((partition|mirror|queues)/\w+|replicas/waiters)|"
+                  r"coord/groups/[\w/]+|proto/(client|formats)/[\w/]+|"
                   r"coord/(controller/controller|metadata/(placement|slots|elect|txn\w*)))\.c$")
 
 CHECKS = {}

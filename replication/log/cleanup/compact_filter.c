@@ -134,7 +134,7 @@ int compact_filter_batch(struct compact_filter *f, struct slice batch, const str
 {
     *aborted = (struct aborted_txn){.producer_id = -1};
     /* A mirror has filled lost offsets with it; an emptied batch has no base timestamp. By it a
-     * follower finds that it has other batches there (partition_compare.h). */
+     * follower finds that it has other batches there (mirror_compare.c). */
     if (h->records_count == 0 && !batch_has_producer(h) && h->base_timestamp >= 0) {
         buffer_append_slice(out, batch);
         return 0;

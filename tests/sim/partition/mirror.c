@@ -142,7 +142,7 @@ static bool copy_is_too_slow(struct node *node, const struct node *source)
 {
     struct world *w = node->w;
     int64_t purges = log_purges(source->p->log).count + (head_of(source->c).version << 20);
-    if (!node->p->mirror.fresh) {
+    if (!node->p->mirror->fresh) {
         node->copy_began_ms = w->now_ms;
         node->copy_purges = purges;
     }

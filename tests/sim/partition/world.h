@@ -24,7 +24,7 @@
 #include "proto/base/ids.h"
 #include "replication/log/cleanup/compact.h"
 #include "replication/log/log_txn.h"
-#include "replication/partition/partition_internal.h"
+#include "replication/mirror/mirror_internal.h"
 #include "replication/partition/partition_tier.h"
 #include "replication/tier/job.h"
 #include "replication/tier/reader.h"

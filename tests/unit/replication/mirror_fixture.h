@@ -5,9 +5,8 @@
 
 #include "replication/log/log_purges.h"
 #include "replication/log/log_tail.h"
+#include "replication/mirror/mirror_internal.h"
 #include "replication/partition/partition_holds.h"
-#include "replication/partition/partition_internal.h"
-#include "replication/partition/partition_mirror.h"
 #include "replication/partition/partition_purges.h"
 #include "replication/tier/index.h"
 

@@ -44,7 +44,7 @@ LOG_TEST(a_leader_whose_records_are_all_in_the_store_knows_how_old_they_are)
                       &head);
     p->tier = (struct partition_tier){.end_offset = 20, .index = buffer_slice(&head)};
     lead(p, 1, m);
-    assert_int_equal(p->mirror.current_ms, 71);
+    assert_int_equal(p->mirror->current_ms, 71);
     partition_free(p); /* with the head */
     buffer_deinit(&entries);
     buffer_deinit(&epochs);
@@ -554,7 +554,7 @@ LOG_TEST(a_leader_begins_anew_if_a_crash_has_interrupted_the_cut_of_a_failback)
 LOG_TEST(a_leader_forgets_the_start_of_its_former_source)
 {
     struct partition *p = leader_open(3);
-    p->mirror.source_start_offset = 20;
+    p->mirror->source_start_offset = 20;
     lead(p, 3, FOLLOWS);
     assert_int_equal(partition_mirror_start(p), 20);
     lead(p, 3, (struct partition_mirroring){.writers = WRITERS_SOURCE, .own_epoch = 2});

@@ -33,15 +33,15 @@
  * struct mirror_need. Where the histories cannot be joined, or the store has what would be cut, the
  * copy stops and keeps its records.
  */
-#include "replication/partition/partition_mirror.h"
+#include "replication/mirror/partition_mirror.h"
 
 #include "proto/base/logging.h"
 #include "proto/base/mutant.h"
 #include "proto/records.h"
 #include "replication/log/log_parts.h"
 #include "replication/log/log_purges.h"
+#include "replication/mirror/mirror_internal.h"
 #include "replication/partition/partition_holds.h"
-#include "replication/partition/partition_internal.h"
 #include "replication/partition/partition_purges.h"
 #include "replication/partition/partition_tier.h"
 
@@ -49,15 +49,9 @@ constexpr int MAGIC_POSITION = 16; /* in all formats */
 /* One empty batch fills 2^31 offsets at most. A log begins anew after a larger loss. */
 constexpr int64_t FILLED_MAX = INT64_C(1) << 36;
 
-bool partition_is_mirrored(const struct partition *p)
-{
-    enum partition_writers writers = p->state.mirror.writers;
-    return writers == WRITERS_SOURCE || writers == WRITERS_SOURCE_LAST;
-}
-
 static bool copies(const struct partition *p)
 {
-    return p->role == PARTITION_LEADER && partition_is_mirrored(p) && !p->mirror.unready;
+    return p->role == PARTITION_LEADER && partition_is_mirrored(p) && !p->unready;
 }
 
 static bool is_empty(const struct partition *p)
@@ -77,7 +71,7 @@ static struct mirror_position position(const struct partition *p)
 {
     int64_t end = log_end_offset(p->log), from = p->state.mirror.lost_end_offset;
     if (is_empty(p) && log_latest_epoch(p->log, nullptr) < 0)
-        from = MAX(from, p->mirror.source_start_offset);
+        from = MAX(from, p->mirror->source_start_offset);
     if (from > end)
         return (struct mirror_position){from, .last_epoch = -1};
     if (end > 0 && end == p->state.mirror.lost_end_offset) /* the last epoch is a filler's */
@@ -90,7 +84,7 @@ static struct mirror_position position(const struct partition *p)
  * it from the purges (partition_purges.h). */
 static bool awaits_followers(const struct partition *p)
 {
-    for (int i = 0; p->mirror.purged_offset > 0 && i < p->state.replicas_count; i++) {
+    for (int i = 0; p->mirror->purged_offset > 0 && i < p->state.replicas_count; i++) {
         const struct follower *f = &p->followers[i];
         if (f->node_id != p->node_id && f->end_offset < 0 &&
             partition_node_in(p->state.isr, p->state.isr_count, f->node_id))
@@ -123,7 +117,7 @@ static void need_cut(struct partition *p, enum mirror_need_kind kind, int64_t of
     if (lowest < partition_fixed_end(p) || (kind == NEED_ANEW && partition_tier_has_records(p)))
         *need = (struct mirror_need){.kind = NEED_STORED, .offset = lowest};
     else
-        *need = p->mirror.cut =
+        *need = p->mirror->cut =
             (struct mirror_need){.kind = kind, .offset = offset, .end_offset = start_offset};
 }
 
@@ -222,10 +216,10 @@ static struct sound sound_of(const struct partition *p, int64_t offset,
  * is right as long as it has one leader there, because that purges old values first. */
 static bool is_stale(const struct partition *p, int32_t source_epoch, int64_t wall_ms)
 {
-    bool fresh = p->mirror.fresh && p->mirror.fresh_epoch == source_epoch;
+    bool fresh = p->mirror->fresh && p->mirror->fresh_epoch == source_epoch;
     const struct log_config *config = &p->config.log;
     return config->compact_enabled && !fresh && !is_empty(p) &&
-           wall_ms - p->mirror.current_ms > config->delete_retention_ms &&
+           wall_ms - p->mirror->current_ms > config->delete_retention_ms &&
            !MUTANT(MUTANT_MIRROR_KEEPS_STALE);
 }
 
@@ -235,7 +229,7 @@ static bool is_stale(const struct partition *p, int32_t source_epoch, int64_t wa
 static bool is_half_cut(const struct partition *p)
 {
     int64_t end = log_end_offset(p->log);
-    bool begun = p->copy.begun || p->mirror.all_copied;
+    bool begun = p->copy.begun || p->mirror->all_copied;
     return end <= p->state.mirror.end_offset && end < log_purges(p->log).end_offset && !begun &&
            log_start_offset(p->log) < end && !partition_tier_has_records(p);
 }
@@ -244,7 +238,7 @@ static bool is_half_cut(const struct partition *p)
  * not needed if the answer has all that the source has ever had. */
 static bool must_note_purges(const struct partition *p, const struct sound *s, int64_t source_end)
 {
-    return p->config.log.compact_enabled && is_empty(p) && !p->mirror.purges_noted &&
+    return p->config.log.compact_enabled && is_empty(p) && !p->mirror->purges_noted &&
            s->records.size > 0 && (s->thinned || s->end_offset < source_end);
 }
 
@@ -256,7 +250,7 @@ enum error_code partition_mirror_purged(struct partition *p, int64_t offset)
     if (err != ERR_NONE)
         return err;
     log_purges_count(p->log, offset);
-    p->mirror.purges_noted = true;
+    p->mirror->purges_noted = true;
     return ERR_NONE;
 }
 
@@ -303,7 +297,7 @@ static void need_room(struct partition *p, int64_t end_offset, struct mirror_nee
     if (log_find_header(p->log, from, &h) > 0)
         from = MIN(from, h.base_offset);
     need_cut(p, NEED_CUT, from, end_offset, need);
-    p->mirror.cut.for_markers = true;
+    p->mirror->cut.for_markers = true;
 }
 
 /* The markers come last. They have no time, which tells them from the source's. */
@@ -346,7 +340,7 @@ static enum error_code approach(struct partition *p, int64_t asked, int64_t base
     const struct partition_mirroring *m = &p->state.mirror;
     int64_t end = log_end_offset(p->log), to = MIN(asked, base_offset);
     if (is_empty(p))
-        p->mirror.begun_offset = asked; /* that may be within the first batch */
+        p->mirror->begun_offset = asked; /* that may be within the first batch */
     if (to == end)
         return ERR_NONE;
     if (is_empty(p))
@@ -391,11 +385,11 @@ static enum error_code append(struct partition *p, struct mirror_position at,
         err = approach(p, asked, s.records.size > 0 ? s.base_offset : asked, wall_ms, need);
     if (err != ERR_NONE || need->kind != NEED_NOTHING)
         return err;
-    p->mirror.cut.kind = NEED_NOTHING;
+    p->mirror->cut.kind = NEED_NOTHING;
     if (is_empty(p)) {
-        p->mirror.fresh = p->mirror.all_copied = true;
-        p->mirror.fresh_epoch = answer->leader_epoch;
-        p->mirror.current_ms = 0;
+        p->mirror->fresh = p->mirror->all_copied = true;
+        p->mirror->fresh_epoch = answer->leader_epoch;
+        p->mirror->current_ms = 0;
     }
     if (s.records.size > 0)
         err = log_append_as_follower(p->log, s.records, wall_ms);
@@ -405,9 +399,9 @@ static enum error_code append(struct partition *p, struct mirror_position at,
     /* An answer may have waited on its way, or for this process. So it shows the source only as of
      * the request. */
     int64_t asked_ms = wall_ms - at.age_ms;
-    p->mirror.current_ms =
-        caught_up ? asked_ms : MAX(p->mirror.current_ms, MIN(s.max_timestamp, asked_ms));
-    p->mirror.fresh = p->mirror.fresh && !caught_up;
+    p->mirror->current_ms =
+        caught_up ? asked_ms : MAX(p->mirror->current_ms, MIN(s.max_timestamp, asked_ms));
+    p->mirror->fresh = p->mirror->fresh && !caught_up;
     /* This log does not tell a later leader that the copy has begun, so the metadata has to. */
     if (answer->high_watermark == 0 && p->state.mirror.end_offset < 0)
         then = (struct mirror_need){.kind = NEED_END, .epoch = -1};
@@ -435,7 +429,7 @@ enum error_code partition_mirrored(struct partition *p, struct mirror_position a
         return ERR_CORRUPT_MESSAGE;
     int64_t end = log_end_offset(p->log);
     enum error_code err = append(p, at, answer, wall_ms, need);
-    p->mirror.source_start_offset = MIN(answer->log_start_offset, answer->high_watermark);
+    p->mirror->source_start_offset = MIN(answer->log_start_offset, answer->high_watermark);
     fx->appended = fx->appended || log_end_offset(p->log) > end;
     isr_advance_watermark(p, p->clock_ms, fx);
     return err;
@@ -449,7 +443,7 @@ static int64_t coming_start(const struct partition *p)
     if (!copies(p) || m->keeps_longer || partition_start_offset(p) < m->lost_offset)
         return 0;
     struct hold hold = partition_hold(p, DELETE_RECORDS);
-    return MIN(p->mirror.source_start_offset,
+    return MIN(p->mirror->source_start_offset,
                hold.holder == HOLDER_QUEUE ? hold.offset : INT64_MAX);
 }
 
@@ -481,7 +475,7 @@ void partition_mirror_stable(struct partition *p, const struct fetched *answer,
             return;
         }
         if (txn->last_offset < 0 && last < p->state.mirror.end_offset && stays &&
-            txn->first_offset < stable_offset && may_begin && !p->mirror.all_copied) {
+            txn->first_offset < stable_offset && may_begin && !p->mirror->all_copied) {
             need_cut(p, NEED_ANEW, answer->high_watermark, source_start, need);
             return;
         }
@@ -498,9 +492,9 @@ void partition_mirror_started(struct partition *p, struct mirror_position at, in
     /* What the source had deleted before its first answer is no loss. */
     const struct partition_mirroring *m = &p->state.mirror;
     bool is_new =
-        end == 0 && m->end_offset != 0 && m->lost_end_offset == 0 && !p->mirror.all_copied;
+        end == 0 && m->end_offset != 0 && m->lost_end_offset == 0 && !p->mirror->all_copied;
     if (start_offset > at.offset && is_new) {
-        p->mirror.source_start_offset = start_offset;
+        p->mirror->source_start_offset = start_offset;
         *need = (struct mirror_need){.kind = NEED_BEGIN, .offset = start_offset};
     } else if (start_offset > at.offset) {
         *need = (struct mirror_need){.kind = NEED_LOST, .offset = end, .end_offset = start_offset};
@@ -541,6 +535,8 @@ int64_t partition_mirror_committed(const struct partition *p)
     return offset;
 }
 
+/* Forgets open transactions whose records are all deleted. A source that never had them does not
+ * end them. */
 void mirror_forget_deleted(struct partition *p)
 {
     const struct partition_mirroring *m = &p->state.mirror;
@@ -552,14 +548,14 @@ void mirror_forget_deleted(struct partition *p)
 
 void partition_mirror_point_starts(struct partition *p, int64_t offset)
 {
-    p->mirror.point_start_offset = offset;
+    p->mirror->point_start_offset = offset;
 }
 
 /* A promotion takes the source as it is now, and no later point would move the start. */
 int64_t partition_mirror_start(const struct partition *p)
 {
     bool waits = p->state.mirror.consistent && p->state.mirror.writers == WRITERS_SOURCE;
-    return MIN(coming_start(p), waits ? p->mirror.point_start_offset : INT64_MAX);
+    return MIN(coming_start(p), waits ? p->mirror->point_start_offset : INT64_MAX);
 }
 
 enum error_code partition_mirror_take_start(struct partition *p, bool *behind)
@@ -569,7 +565,7 @@ enum error_code partition_mirror_take_start(struct partition *p, bool *behind)
     mirror_forget_deleted(p);
     /* The start of a tiered partition is in the metadata (../tier/expire.c). A log begins with a
      * whole batch, so it may begin below that, too. */
-    int64_t wanted = MAX(p->tier.start_offset, p->mirror.begun_offset);
+    int64_t wanted = MAX(p->tier.start_offset, p->mirror->begun_offset);
     if (!partition_is_tiered(p))
         wanted = MAX(wanted, partition_mirror_start(p));
     if (!copies(p))
@@ -581,33 +577,6 @@ enum error_code partition_mirror_take_start(struct partition *p, bool *behind)
     enum error_code err = log_raise_start(p->log, to);
     mirror_forget_deleted(p);
     return err;
-}
-
-/* After a start or a truncation, the last stable offset may rest on markers that are not committed
- * (struct producers). Elsewhere a coordinator has decided them, and would write the same again. But
- * a lost range or a promotion may end a copy's transaction in another way. A replica without a role
- * does not know yet whether it is a copy. */
-bool mirror_may_take_back_markers(const struct partition *p)
-{
-    bool copy = partition_is_mirrored(p) || p->state.mirror.own_epoch > 0;
-    return (copy || p->role == PARTITION_NONE) &&
-           p->high_watermark < log_producers(p->log)->snapshot_offset;
-}
-
-int64_t partition_mirror_lasting(struct partition *p, int64_t from, int64_t stable_offset)
-{
-    const struct partition_mirroring *m = &p->state.mirror;
-    struct mirror_lasting *l = &p->mirror.lasting;
-    int64_t point = m->holds ? m->held_offset : 0;
-    if (mirror_may_take_back_markers(p))
-        return MIN(stable_offset, from);
-    if (!partition_is_mirrored(p) || !m->consistent)
-        return stable_offset;
-    if (l->next_end <= point)
-        *l = (struct mirror_lasting){l->next_offset, stable_offset, p->high_watermark};
-    if (l->next_end <= point)
-        l->offset = l->next_offset;
-    return MIN(stable_offset, MAX(from, MIN(l->offset, point)));
 }
 
 /* --- A source without topic ids --- */

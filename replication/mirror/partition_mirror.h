@@ -9,7 +9,7 @@
  *    What is cut is set aside.
  * 3. Where the source has deleted records that were not copied, empty batches fill the log, and
  *    transactions that were open are aborted. If their markers need more offsets than are lost, the
- *    last batches are cut. Followers find these batches by comparing (partition_compare.h).
+ *    last batches are cut. Followers find these batches by comparing (mirror_compare.c).
  * 4. A promoted leader ends the source's open transactions before anybody writes.
  * 5. A producer of this cluster may have an id that the source has given out, too. What the log
  *    knows of the other one neither refuses its batches nor takes them for duplicates.
@@ -24,6 +24,7 @@
  */
 #pragma once
 
+#include "replication/partition/mirror_hooks.h"
 #include "replication/partition/partition.h"
 
 constexpr int MIRROR_UNCOMMITTED_BYTES_MAX = 32 << 20; /* above the high watermark of a partition */
@@ -106,50 +107,3 @@ int64_t partition_mirror_lasting(struct partition *p, int64_t from, int64_t stab
 bool partition_mirror_can_recognize(struct partition *p);
 /* Whether the source's answer to a Fetch of this log's last offset may be from the same log. */
 bool partition_mirror_recognizes(struct partition *p, const struct fetched *answer);
-
-/* --- For partition.c and partition_follower.c --- */
-
-struct mirror_lasting {
-    int64_t offset;
-    int64_t next_offset, next_end; /* a last stable offset, and the high watermark at that time */
-};
-
-struct partition_mirror {
-    bool unready;        /* this leader has not cut its log, or not ended the transactions, yet */
-    bool fresh;          /* it began with an empty log, and has not caught up since */
-    bool all_copied;     /* it began with an empty log, and has not cut that since */
-    int32_t fresh_epoch; /* of the source, then */
-    bool purges_noted;   /* by partition_mirror_purged(), in this leader epoch */
-    int64_t current_ms;  /* the source wrote what this log lacks after this time */
-    int64_t source_start_offset; /* as last heard */
-    int64_t point_start_offset;  /* the source's, in the failover point; 0: not known */
-    int64_t begun_offset;        /* what it asked for when its log was empty */
-    int64_t own_offset;          /* the first one after the source's records; -1: it has none */
-    /* Not 0: it has emptied its log, and a follower below this may have stale records. */
-    int64_t purged_offset;
-    struct mirror_need cut; /* what the next leader epoch does */
-    struct mirror_lasting lasting;
-};
-
-bool partition_is_mirrored(const struct partition *p);
-/* Makes the cuts that the metadata orders. Every replica does, when a leader epoch begins. */
-enum error_code mirror_cut(struct partition *p, struct partition_effects *fx);
-/* Call them before and after a leader has begun its epoch. They may be repeated after an error. */
-enum error_code mirror_before_leading(struct partition *p, struct partition_effects *fx);
-enum error_code mirror_after_leading(struct partition *p, struct partition_effects *fx);
-enum error_code mirror_check_append(const struct partition *p, const struct batch_header *h);
-/* Rule 5: whether a batch is appended although log_check_producer() has returned `check`. */
-bool mirror_is_other_producer(struct partition *p, const struct batch_header *h,
-                              enum log_producer_check check, int64_t duplicate_offset);
-/* Forgets open transactions whose records are all deleted. A source that never had them does not
- * end them. */
-void mirror_forget_deleted(struct partition *p);
-/* The largest timestamp of the last segment that has one, or else of the store; 0: none. */
-int64_t mirror_newest_ms(const struct partition *p);
-/* Whether a cut may still change the outcome of a transaction below the last stable offset. */
-bool mirror_may_take_back_markers(const struct partition *p);
-/* Whether it is a batch of rule 3. */
-bool mirror_is_filler(const struct batch_header *h);
-bool mirror_is_gap_marker(const struct batch_header *h);
-/* Whether this partition is promoted, and its log ends with records that were written since. */
-bool mirror_has_own_records(const struct partition *p);

@@ -1,27 +1,18 @@
-/* What a leader of a mirrored or promoted partition does when its epoch begins, and which batches
- * of clients it takes: see partition_mirror.h. */
-#include "replication/partition/partition_mirror.h"
+/* What the replicas of a mirrored or promoted partition do when a leader epoch begins: they cut
+ * their logs, and a promoted leader ends the source's transactions. See partition_mirror.h. */
+#include "replication/mirror/partition_mirror.h"
 
 #include "proto/base/logging.h"
 #include "proto/base/mutant.h"
 #include "proto/records.h"
 #include "replication/log/log_parts.h"
 #include "replication/log/log_purges.h"
-#include "replication/log/log_txn.h"
+#include "replication/mirror/mirror_internal.h"
 #include "replication/partition/partition_holds.h"
-#include "replication/partition/partition_internal.h"
 #include "replication/partition/partition_purges.h"
 #include "replication/partition/partition_tier.h"
 
 /* --- Cuts --- */
-
-bool mirror_has_own_records(const struct partition *p)
-{
-    int32_t own_epoch = p->state.mirror.own_epoch;
-    int64_t end = log_end_offset(p->log);
-    return own_epoch > 0 && !partition_is_mirrored(p) && log_start_offset(p->log) < end &&
-           log_epoch_at(p->log, end - 1) >= own_epoch;
-}
 
 /* If the cut is refused, the replica takes its role with the records that it has. */
 static enum error_code cut_off(struct partition *p, struct cut cut, const char *event,
@@ -36,9 +27,9 @@ static enum error_code cut_off(struct partition *p, struct cut cut, const char *
         return err == ERR_OPERATION_NOT_ATTEMPTED ? ERR_NONE : err;
     LOG_WARN(event, "topic=%s partition=%d offset=%lld end=%lld kept=%s", p->topic, p->index,
              (long long)(cut.empties ? cut.start_offset : cut.offset), (long long)end, kept);
-    p->mirror.source_start_offset = p->mirror.begun_offset = 0;
-    p->mirror.all_copied = false;
-    p->mirror.lasting = (struct mirror_lasting){0};
+    p->mirror->source_start_offset = p->mirror->begun_offset = 0;
+    p->mirror->all_copied = false;
+    p->mirror->lasting = (struct mirror_lasting){0};
     return ERR_NONE;
 }
 
@@ -207,7 +198,8 @@ static enum error_code cut_at_loss(struct partition *p, struct partition_effects
                    "records in a lost range are set aside", fx);
 }
 
-enum error_code mirror_cut(struct partition *p, struct partition_effects *fx)
+/* Makes the cuts that the metadata orders. Every replica does, when a leader epoch begins. */
+static enum error_code cut_as_ordered(struct partition *p, struct partition_effects *fx)
 {
     enum error_code err = p->state.mirror.cuts ? cut_at_mirror_end(p, fx) : cut_own_epochs(p, fx);
     return err == ERR_NONE ? cut_at_loss(p, fx) : err;
@@ -215,7 +207,7 @@ enum error_code mirror_cut(struct partition *p, struct partition_effects *fx)
 
 static enum error_code cut_as_needed(struct partition *p, struct partition_effects *fx)
 {
-    const struct mirror_need *n = &p->mirror.cut;
+    const struct mirror_need *n = &p->mirror->cut;
     struct cut cut = n->kind == NEED_ANEW ? cut_all(p, CUT_SOURCE_PURGED, n->end_offset)
                                           : (struct cut){CUT_SOURCE_LOST, .offset = n->offset};
     /* An upload may have come in between. The next answer then stops the copy. */
@@ -234,6 +226,22 @@ static enum error_code cut_as_needed(struct partition *p, struct partition_effec
         MUTANT(MUTANT_MIRROR_NEVER_CUTS))
         return ERR_NONE;
     return cut_at(p, cut, n->end_offset, "the source lost records, the mirror cuts them too", fx);
+}
+
+bool mirror_may_wait(const struct partition *p, const struct partition_state *state)
+{
+    const struct partition_mirroring *m = &state->mirror;
+    if (m->cuts || m->lost_end_offset != 0 || (m->own_epoch > 0 && m->end_epoch >= m->own_epoch))
+        return true;
+    return state->leader == p->node_id &&
+           (p->mirror->cut.kind != NEED_NOTHING ||
+            p->mirror->purged_offset > log_purges(p->log).end_offset);
+}
+
+enum error_code mirror_before_following(struct partition *p, struct partition_effects *fx)
+{
+    *p->mirror = (struct partition_mirror){0};
+    return cut_as_ordered(p, fx);
 }
 
 /* --- A new leader --- */
@@ -275,21 +283,25 @@ static int64_t own_offset(const struct partition *p)
     return latest < 0 ? log_end_offset(p->log) : MIN(m->end_offset, log_first_epoch_start(p->log));
 }
 
-enum error_code mirror_before_leading(struct partition *p, struct partition_effects *fx)
+enum error_code mirror_before_leading(struct partition *p, const struct partition_state *before,
+                                      struct partition_effects *fx)
 {
+    /* The sites have changed sides, so what the former source has told is void. */
+    if (p->state.mirror.own_epoch != before->mirror.own_epoch)
+        *p->mirror = (struct partition_mirror){0};
     bool mirrored = partition_is_mirrored(p), promoted = !mirrored && p->state.mirror.own_epoch > 0;
-    p->mirror.unready = mirrored || promoted;
-    enum error_code err = mirror_cut(p, fx);
+    p->unready = mirrored || promoted;
+    enum error_code err = cut_as_ordered(p, fx);
     if (err == ERR_NONE && mirrored)
         err = cut_as_needed(p, fx);
     if (err != ERR_NONE)
         return err;
-    p->mirror.cut.kind = NEED_NOTHING;
-    p->mirror.purges_noted = false;
-    p->mirror.purged_offset = log_size_bytes(p->log) == 0 ? log_purges(p->log).end_offset : 0;
-    p->mirror.own_offset = promoted ? own_offset(p) : -1;
-    if (mirrored && p->mirror.current_ms == 0)
-        p->mirror.current_ms = MIN(mirror_newest_ms(p), p->state.mirror.wall_ms);
+    p->mirror->cut.kind = NEED_NOTHING;
+    p->mirror->purges_noted = false;
+    p->mirror->purged_offset = log_size_bytes(p->log) == 0 ? log_purges(p->log).end_offset : 0;
+    p->mirror->own_offset = promoted ? own_offset(p) : -1;
+    if (mirrored && p->mirror->current_ms == 0)
+        p->mirror->current_ms = MIN(mirror_newest_ms(p), p->state.mirror.wall_ms);
     return ERR_NONE;
 }
 
@@ -326,83 +338,26 @@ enum error_code mirror_after_leading(struct partition *p, struct partition_effec
 {
     const struct producers *ps = log_producers(p->log);
     enum error_code err = ERR_NONE;
-    if (!p->mirror.unready)
+    if (!p->unready)
         return ERR_NONE;
     for (size_t i = 0; err == ERR_NONE && i < ps->txns.count; i++) {
         struct producer_txn txn = ps->txns.items[i];
-        if (txn.last_offset >= 0 || txn.first_offset >= p->mirror.own_offset ||
+        if (txn.last_offset >= 0 || txn.first_offset >= p->mirror->own_offset ||
             MUTANT(MUTANT_MIRROR_NO_ABORT))
             continue;
         err = txn_end(p, txn.producer_id);
         fx->appended = true;
     }
-    p->mirror.unready = err != ERR_NONE;
+    p->unready = err != ERR_NONE;
     return err;
 }
 
 bool partition_mirror_end(const struct partition *p, struct mirror_position *out)
 {
     /* Without older epochs, the log was empty when it was promoted. */
-    out->offset = p->mirror.own_offset >= 0 ? p->mirror.own_offset : log_first_epoch_start(p->log);
+    out->offset =
+        p->mirror->own_offset >= 0 ? p->mirror->own_offset : log_first_epoch_start(p->log);
     out->last_epoch = copied_end(p).last_epoch;
-    return p->role == PARTITION_LEADER && !p->mirror.unready && p->state.mirror.own_epoch > 0 &&
+    return p->role == PARTITION_LEADER && !p->unready && p->state.mirror.own_epoch > 0 &&
            out->offset >= 0 && p->high_watermark >= out->offset;
-}
-
-/* --- Batches of clients --- */
-
-enum error_code mirror_check_append(const struct partition *p, const struct batch_header *h)
-{
-    enum partition_writers writers = p->state.mirror.writers;
-    if (writers == WRITERS_SOURCE)
-        return ERR_POLICY_VIOLATION;
-    bool soon = writers == WRITERS_SOURCE_LAST || p->mirror.unready ||
-                (writers == WRITERS_TRANSACTIONS && !batch_is_transactional(h));
-    return soon ? ERR_NOT_ENOUGH_REPLICAS : ERR_NONE; /* clients try again after this one */
-}
-
-/* The producers' state has the newest time of a batch, also if only the store has that batch. After
- * a compaction, that may be the time of any of its records. With LogAppendTime, a batch's times
- * reach from its making until now. Both still tell it from one that was made later. */
-static bool has_its_time(const struct partition *p, const struct batch_header *h, int64_t offset)
-{
-    const struct producer *of = map_find(&log_producers(p->log)->by_id, MAP_KEY(h->producer_id));
-    bool exact = !p->config.log.compact_enabled && !batch_is_log_append_time(h);
-    FOR_EACH (known, of->batches, of->batches_count)
-        if (known->base_offset == offset)
-            return known->timestamp >= (exact ? h->max_timestamp : h->base_timestamp) &&
-                   known->timestamp <= h->max_timestamp;
-    return false;
-}
-
-/* Whether `h` repeats the batch at `offset`. Its header tells best, while the log has that. */
-static bool repeats(const struct partition *p, const struct batch_header *h, int64_t offset)
-{
-    struct batch_header found;
-    if (offset < log_first_base_offset(p->log) || log_find_header(p->log, offset, &found) <= 0 ||
-        found.base_offset != offset)
-        return has_its_time(p, h, offset);
-    /* A delete horizon stands in place of the base timestamp, and tells nothing of the batch. */
-    bool begins_alike =
-        !batch_has_delete_horizon(&found) && found.base_timestamp == h->base_timestamp;
-    if (batch_is_log_append_time(h))
-        return begins_alike;
-    if (found.records_count <= found.last_offset_delta || batch_has_delete_horizon(&found))
-        return begins_alike || has_its_time(p, h, offset);
-    return begins_alike && found.max_timestamp == h->max_timestamp;
-}
-
-/* A producer's first batch for a partition has sequence number 0. One that has moved here from the
- * source goes on with its numbers, or repeats a batch that is in the log. */
-bool mirror_is_other_producer(struct partition *p, const struct batch_header *h,
-                              enum log_producer_check check, int64_t duplicate_offset)
-{
-    int64_t own = p->state.mirror.own_epoch > 0 ? p->mirror.own_offset : -1;
-    if (own <= 0 || check == PRODUCER_OK || h->base_sequence != 0 ||
-        MUTANT(MUTANT_MIRROR_TRUSTS_STATE))
-        return false;
-    if (check == PRODUCER_DUPLICATE)
-        return duplicate_offset < own && !repeats(p, h, duplicate_offset);
-    return log_producer_last_offset(p->log, h->producer_id) < own &&
-           log_txn_marker(p->log, h->producer_id) < own;
 }
