@@ -110,11 +110,14 @@ static void subscription(struct migrate_kit *k, const struct classic_client *c, 
 }
 
 /* Handles the answer to a join. Returns UNKNOWN_SERVER_ERROR if there is no answer yet. */
+/* What the helpers return while a request waits. */
+constexpr enum error_code NO_ANSWER = ERR_UNKNOWN_SERVER_ERROR;
+
 static enum error_code joined(struct migrate_kit *k, int i, int token)
 {
     struct classic_client *c = &k->clients[i];
     if (!k->told[token].came)
-        return ERR_UNKNOWN_SERVER_ERROR;
+        return NO_ANSWER;
     enum error_code err = k->told[token].err;
     if (err == ERR_NONE || err == ERR_MEMBER_ID_REQUIRED)
         strcpy(c->id, k->told[token].member_id);
@@ -185,7 +188,7 @@ static enum error_code sync(struct migrate_kit *k, int i, const struct group_ass
         group_classic_sync(&k->classic, &in, k->c->now_ms, &fx);
     take(k, &fx);
     if (!k->told[k->token].came)
-        return ERR_UNKNOWN_SERVER_ERROR;
+        return NO_ANSWER;
     if (k->told[k->token].err != ERR_NONE)
         return k->told[k->token].err;
     c->in_sync = false;
@@ -211,7 +214,7 @@ static enum error_code beat(struct migrate_kit *k, int i)
 static void two_classic(struct migrate_kit *k)
 {
     assert_int_equal(join(k, 0), ERR_NONE);
-    assert_int_equal(join(k, 1), ERR_NONE); /* starts a rebalance and waits */
+    assert_int_equal(join(k, 1), NO_ANSWER); /* starts a rebalance and waits */
     int second = k->token;
     assert_int_equal(join(k, 0), ERR_NONE); /* both are answered */
     assert_int_equal(joined(k, 1, second), ERR_NONE);
@@ -324,7 +327,7 @@ TEST(the_last_consumer_member_leaves_a_classic_group_behind)
     assert_int_equal(k->classic.members_count, 2);
     assert_true(slice_equals_text(k->classic.protocol_name, "range"));
     assert_int_equal(beat(k, 0), ERR_REBALANCE_IN_PROGRESS);
-    assert_int_equal(join(k, 0), ERR_NONE);
+    assert_int_equal(join(k, 0), NO_ANSWER);
     assert_int_equal(join(k, 1), ERR_NONE);
     assert_int_equal(k->classic.generation, epoch + 1);
     assert_int_equal(k->classic.members_count, 2);
@@ -410,7 +413,7 @@ TEST(who_waits_in_a_rebalance_is_told_to_join_again)
     struct migrate_kit *k = mk_new();
     two_classic(k);
     /* The leader starts a rebalance, which waits for the second member. */
-    assert_int_equal(join(k, 0), ERR_NONE);
+    assert_int_equal(join(k, 0), NO_ANSWER);
     assert_int_equal(k->classic.state, GROUP_PREPARING_REBALANCE);
     int waiting = k->token;
     assert_false(k->told[waiting].came);

@@ -272,10 +272,9 @@ static void step(struct streams_kit *k, struct rng *rng, int members)
         if (sk_send(k, i, m->epoch) != ERR_NONE)
             sk_forget(m);
     } else if (what < 85) {
-        assert_int_equal(
-            sk_send(k, i,
-                    m->instance != nullptr ? CONSUMER_EPOCH_LEAVE_STATIC : CONSUMER_EPOCH_LEAVE),
-            ERR_NONE);
+        bool is_member = map_find(&k->g.members, slice_from_text(m->id)) != nullptr;
+        int32_t epoch = m->instance != nullptr ? CONSUMER_EPOCH_LEAVE_STATIC : CONSUMER_EPOCH_LEAVE;
+        assert_int_equal(sk_send(k, i, epoch), is_member ? ERR_NONE : ERR_UNKNOWN_MEMBER_ID);
     } else if (what < 89) {
         sk_failover(k);
     } else if (what < 91) {
