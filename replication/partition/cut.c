@@ -285,7 +285,7 @@ enum error_code partition_cut(struct partition *p, const struct cut *cut,
     CHECK(err != ERR_NONE || (cut->empties ? end == cut->start_offset : end <= cut->offset));
     /* Only here does the high watermark fall. What is below the log start was committed. */
     p->high_watermark = MAX(MIN(p->high_watermark, end), MIN(log_start_offset(p->log), end));
-    p->raised_watermark = p->high_watermark;
+    p->raised_watermark = p->given_watermark = p->high_watermark;
     p->epoch_start_offset = MIN(p->epoch_start_offset, end);
     partition_compare_after_cut(p);
     return err;

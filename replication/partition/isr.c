@@ -32,6 +32,8 @@
  *   leader has acknowledged. So it must also have reached the start of the leader's epoch.
  * - A follower restarts with an empty disk while the proposal to add it is on its way. So a
  *   proposal names the broker epoch under which the follower has fetched (KIP-903).
+ *
+ * isr_invariant.c checks these rules after each change.
  */
 #include "proto/base/backoff.h"
 #include "proto/base/logging.h"
@@ -164,6 +166,7 @@ void isr_note_fetch(struct partition *p, struct follower *f, const struct follow
     if (offset > f->end_offset)
         f->pace_ms = f->fetch_ms != FOLLOWER_NEVER ? now_ms - f->fetch_ms : 0;
     f->end_offset = MUTANT(MUTANT_SENT_COUNTS) ? MAX(offset, fetch->sent_offset) : offset;
+    f->confirmed_offset = MAX(f->confirmed_offset, offset);
     f->fetch_ms = now_ms;
     if (offset >= f->fetch_leader_end || fetch->sent_offset < f->fetch_leader_end) {
         f->fetch_leader_end = leader_end;

@@ -59,12 +59,14 @@ struct log *partition_change_log(struct partition *p, struct log *log)
 {
     struct log *before = p->log;
     p->log = log;
+    p->given_watermark = p->high_watermark;
     return before;
 }
 
 void partition_configure(struct partition *p, const struct partition_config *config)
 {
     p->config = *config;
+    p->given_watermark = p->high_watermark;
     log_configure(p->log, &config->log);
 }
 
@@ -122,6 +124,7 @@ enum error_code partition_apply(struct partition *p, const struct partition_stat
     CHECK(state->replicas_count <= REPLICAS_MAX && state->isr_count <= REPLICAS_MAX);
     p->clock_ms = MAX(p->clock_ms, now_ms);
     enum error_code err = tier_apply(p, state, fx);
+    p->given_watermark = p->high_watermark; /* the store may have raised it */
     if (err != ERR_NONE)
         return err;
     bool newer = is_newer(p, state);
@@ -146,6 +149,7 @@ enum error_code partition_apply(struct partition *p, const struct partition_stat
         isr_advance_at_end(p, state, fx);
     struct partition_state before = p->state;
     p->state = *state;
+    p->given_watermark = p->high_watermark;
     p->state.tier = (struct partition_tier){0};
     enum partition_role role = state->leader == p->node_id ? PARTITION_LEADER : PARTITION_FOLLOWER;
     if (state->leader_epoch > before.leader_epoch || p->unready) {
@@ -660,11 +664,11 @@ struct partition_marks partition_marks(const struct partition *p)
 /* --- Facts --- */
 
 /* The watermark falls only in a cut. Only a leader has a proposal, and only a follower compares.
- * Nothing here depends on the metadata or on a peer. */
+ * No metadata and no peer can make this false. */
 bool partition_invariant(const struct partition *p)
 {
     bool fits_role = p->role == PARTITION_LEADER ? p->compare.step == COMPARE_DONE : !p->proposed;
-    return fits_role && p->high_watermark >= p->raised_watermark &&
+    return fits_role && p->high_watermark >= p->raised_watermark && isr_invariant(p) &&
            log_invariant(p->log, MAX(p->high_watermark, p->epoch_start_offset));
 }
 

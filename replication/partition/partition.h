@@ -304,8 +304,9 @@ struct partition_marks {
     int64_t log_end_offset;
 };
 struct partition_marks partition_marks(const struct partition *p);
-/* Unless the log has failed, no offset is above its end, whatever a disk or a leader has said. */
-bool partition_invariant(const struct partition *p);
+/* Unless the log has failed, no offset is above its end, whatever a disk or a leader has said. And
+ * a leader has kept the rules of the ISR (isr.c). */
+[[nodiscard]] bool partition_invariant(const struct partition *p);
 
 /* An idle follower went on fetching from `offset` until fetch_ms, and the log ended there all that
  * time. Call it before the next tick after an append. */

@@ -28,6 +28,7 @@ struct follower {
     int32_t node_id;
     int64_t broker_epoch;     /* -1: unknown */
     int64_t end_offset;       /* end of its log on its disk; -1: it has not fetched in this epoch */
+    int64_t confirmed_offset; /* its highest end_offset in this epoch, for isr_invariant() */
     int64_t log_start_offset; /* -1: unknown */
     int64_t caught_up_ms;     /* when it last had the leader's whole log; or FOLLOWER_NEVER */
     int64_t fetch_ms;         /* when it fetched last */
@@ -83,7 +84,10 @@ struct partition {
     bool leaving; /* the node stops */
     int64_t high_watermark;
     int64_t raised_watermark; /* the highest since the last cut, for partition_invariant() */
-    int64_t clock_ms;         /* the latest monotonic time seen */
+    /* The high watermark after the last image, setting, cut or change of the log folder. A leader
+     * has raised it from there by its own count, which isr_invariant() checks. */
+    int64_t given_watermark;
+    int64_t clock_ms; /* the latest monotonic time seen */
 
     struct partition_mirror *mirror; /* owned; only ../mirror/ looks into it */
     struct partition_compare compare;
@@ -189,6 +193,8 @@ bool isr_may_lead_next(const struct partition *p, const struct follower *f);
 /* Proposes the same ISR with a verdict. No proposal may be unsettled. */
 void isr_propose_verdict(struct partition *p, enum handover_verdict verdict, int64_t now_ms,
                          struct partition_effects *fx);
+/* Whether a leader has kept the rules at the head of isr.c. */
+[[nodiscard]] bool isr_invariant(const struct partition *p);
 
 /* partition_undeleted.c. The leader's epoch has begun. */
 enum error_code undeleted_after_leading(struct partition *p, struct partition_effects *fx);

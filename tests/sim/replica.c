@@ -57,8 +57,9 @@ static void flush_start(struct sim *s, struct replica *r)
 void replica_react(struct sim *s, struct replica *r, const struct partition_effects *fx)
 {
     r->settled = false;
-    if (!partition_invariant(r->partition))
-        fail(s, "node %d: an offset of partition %d is above its end", r->node, r->index);
+    /* A mutant has to be found by the harm that it does, which proves the other checks. */
+    if (mutant_active == 0 && !partition_invariant(r->partition))
+        fail(s, "node %d: the invariant of partition %d is broken", r->node, r->index);
     if (fx->appended)
         flush_start(s, r);
     if (fx->propose)

@@ -225,7 +225,7 @@ void check_step(struct node *node)
     struct world *w = node->w;
     int64_t end = history_end(node->c);
     if (!partition_invariant(node->p))
-        fail(w, "%s has an offset above the end of its log", node->name);
+        fail(w, "%s breaks the invariant of a partition", node->name);
     if (w->now_ms == FAULTS_UNTIL_MS)
         node->reading = 0;
     if (!is_asked(node))

@@ -2,6 +2,7 @@
 #include "tests/unit/replication/partition_fixture.h"
 
 #include "replication/partition/partition_handover.h"
+#include "tests/unit/invariants.h"
 
 static enum error_code produce(struct partition *p, int16_t acks)
 {
@@ -40,6 +41,53 @@ LOG_TEST(watermark_waits_for_every_member_and_for_the_disk)
     assert_int_equal(flush(partition_log(p)), ERR_NONE);
     partition_flushed(p, 11, &fx);
     assert_int_equal(partition_high_watermark(p), 1);
+    partition_free(p);
+}
+
+LOG_TEST(the_invariant_has_the_rules_of_the_isr)
+{
+    struct partition *p = partition_open(2);
+    struct partition_effects fx = {0};
+    struct partition_state s = state_of(1, 3, 1, 2);
+    assert_int_equal(partition_apply(p, &s, 1, &fx), ERR_NONE);
+    assert_int_equal(produce(p, -1), ERR_NONE);
+    assert_int_equal(flush(p->log), ERR_NONE);
+    assert_int_equal(fetched(p, 2, 3, 1, &fx), ERR_NONE);
+    assert_int_equal(fetched(p, 3, 3, 1, &fx), ERR_NONE);
+    assert_true(p->high_watermark == 1 && p->proposed);
+    ASSERT_BREAKS(partition_invariant(p), p->log->flushed_end_offset, 0);
+    ASSERT_BREAKS(partition_invariant(p), p->followers[1].confirmed_offset, 0);
+    ASSERT_BREAKS(partition_invariant(p), p->followers[2].confirmed_offset, 0); /* it joins */
+    ASSERT_BREAKS(partition_invariant(p), p->config.min_insync_replicas, 3);
+    ASSERT_BREAKS(partition_invariant(p), p->proposal.broker_epochs[2], -1);
+    ASSERT_BREAKS(partition_invariant(p), p->proposal.partition_epoch, 0);
+    assert_int_equal(produce(p, -1), ERR_NONE);
+    ASSERT_BREAKS(partition_invariant(p), p->epoch_start_offset, 2);
+    partition_free(p);
+}
+
+LOG_TEST(no_follower_setting_or_image_breaks_the_invariant)
+{
+    struct partition *p = partition_open(1);
+    struct partition_effects fx = {0};
+    struct partition_state s = state_of(1, 3, 1, 2);
+    struct partition_config config = p->config;
+    config.write_caching = true;
+    partition_configure(p, &config);
+    assert_int_equal(partition_apply(p, &s, 1, &fx), ERR_NONE);
+    assert_int_equal(produce(p, -1), ERR_NONE);
+    assert_int_equal(fetched(p, 2, 3, 1, &fx), ERR_NONE);
+    assert_int_equal(fetched(p, 2, 3, 0, &fx), ERR_NONE); /* it has lost the record */
+    assert_true(p->high_watermark == 1 && partition_invariant(p));
+    config.write_caching = false;
+    partition_configure(p, &config);
+    assert_true(partition_invariant(p));
+    assert_int_equal(produce(p, -1), ERR_NONE);
+    assert_int_equal(flush(p->log), ERR_NONE);
+    assert_int_equal(fetched(p, 2, 3, 2, &fx), ERR_NONE);
+    s = state_of(1, 3, 2, 3); /* node 3 has never fetched */
+    assert_int_equal(partition_apply(p, &s, 11, &fx), ERR_NONE);
+    assert_true(p->high_watermark == 2 && partition_invariant(p));
     partition_free(p);
 }
 
