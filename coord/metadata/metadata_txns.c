@@ -18,9 +18,15 @@ static struct txn *find(struct apply *a, struct slice id)
     return map_find(&a->m->txns, id);
 }
 
-static void store(struct apply *a, const struct txn *t)
+static struct txn_ids txn_ids(struct apply *a)
+{
+    return (struct txn_ids){&a->m->next_producer_id, level_of(a->m->img) >= LEVEL_EPOCHS_END};
+}
+
+static void store(struct apply *a, struct txn *t)
 {
     struct buffer bytes = {0};
+    txn_check_change(t, txn_ids(a));
     txn_encode(t, &bytes);
     apply_changed(a, (struct change){.kind = CHANGE_TXN,
                                      .key = arena_copy(a->arena, t->id),
@@ -37,7 +43,7 @@ static void answer(struct apply *a, const struct txn_answer *answer)
 }
 
 /* Stores what txn.c decided. producer_id is the transaction's producer before that decision. */
-static enum error_code settle(struct apply *a, const struct txn *t, int64_t producer_id,
+static enum error_code settle(struct apply *a, struct txn *t, int64_t producer_id,
                               const struct txn_answer *out)
 {
     if (out->changed) {
@@ -63,11 +69,6 @@ static void begin(const struct apply *a, struct txn *t, int64_t now_ms)
 {
     bool grows = t->state != TXN_ONGOING && level_of(a->m->img) >= LEVEL_TXN_STARTS;
     txn_begin(t, grows && now_ms <= t->start_ms ? t->start_ms + 1 : now_ms);
-}
-
-static struct txn_ids txn_ids(struct apply *a)
-{
-    return (struct txn_ids){&a->m->next_producer_id, level_of(a->m->img) >= LEVEL_EPOCHS_END};
 }
 
 /* Checks that the sender is still the coordinator. A slot_epoch of 0 means that the sender did not

@@ -150,6 +150,7 @@ int txn_decode(struct slice id, struct slice bytes, struct txn **out)
         return -EBADMSG;
     }
     t->state = (enum txn_state)state;
+    t->is_unchecked = !txn_invariant(t);
     *out = t;
     return 0;
 }
@@ -532,4 +533,34 @@ void txn_complete(struct txn *t, struct txn_producer producer, int64_t now_ms, s
     complete(t, now_ms, ids);
     out->changed = true;
     answer_producer(t, out);
+}
+
+/* --- The invariant --- */
+
+static bool partitions_ascend(const struct txn *t)
+{
+    for (size_t i = 1; i < t->partitions.count; i++)
+        if (partition_compare(t->partitions.items[i - 1], t->partitions.items[i]) >= 0)
+            return false;
+    return true;
+}
+
+bool txn_invariant(const struct txn *t)
+{
+    bool is_open = t->state == TXN_ONGOING || txn_is_ending(t->state);
+    if (!is_open && (t->partitions.count > 0 || t->groups.count > 0))
+        return false;
+    if (t->state == TXN_EMPTY && t->start_ms != -1)
+        return false;
+    bool epoch_fits = t->next_producer_id != -1 ? txn_is_ending(t->state) && t->epoch == INT16_MAX
+                                                : t->epoch >= 0 && t->epoch <= EPOCH_LAST;
+    return epoch_fits && partitions_ascend(t);
+}
+
+void txn_check_change(struct txn *t, struct txn_ids ids)
+{
+    bool holds = txn_invariant(t);
+    /* With that mutant, the simulation has to find the overflow by what clients see. */
+    CHECK(holds || t->is_unchecked || !ids.renews || MUTANT(MUTANT_EPOCHS_OVERFLOW));
+    t->is_unchecked = !holds;
 }

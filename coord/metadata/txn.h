@@ -58,6 +58,7 @@ struct txn {
     enum txn_state state;
     VEC(struct txn_partition) partitions; /* of the open transaction, sorted */
     VEC(struct slice) groups;             /* groups whose offsets it may commit; owned */
+    bool is_unchecked; /* it breaks txn_invariant() by an old rule, or was loaded so; not stored */
 };
 
 struct txn *txn_new(struct slice id);
@@ -88,6 +89,14 @@ struct txn_ids {
     int64_t *next; /* the first unused id; taking one raises it */
     bool renews;   /* from LEVEL_EPOCHS_END on: whatever uses up the epochs takes the next id */
 };
+
+/* Only an open transaction has partitions and groups, and the partitions are sorted. The epoch is
+ * one that a producer may have, unless the transaction ends and the next producer id is taken. */
+[[nodiscard]] bool txn_invariant(const struct txn *t);
+/* Call it before a change is stored, which takes longer. It stops the process if the change has
+ * broken the invariant. Without ids.renews epochs may overflow, and a loaded state may be anything.
+ * Such a state is checked again once it has kept the invariant. */
+void txn_check_change(struct txn *t, struct txn_ids ids);
 
 /* What happens to the offsets that belong to the transaction. */
 enum txn_offsets { TXN_OFFSETS_KEEP, TXN_OFFSETS_COMMIT, TXN_OFFSETS_DROP };

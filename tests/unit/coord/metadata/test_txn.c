@@ -2,7 +2,8 @@
 #include <errno.h>
 
 #include "coord/metadata/txn.h"
-#include "tests/unit/unit.h"
+#include "proto/base/rng.h"
+#include "tests/unit/invariants.h"
 
 static int64_t next_id;
 static struct txn_ids ids;
@@ -353,4 +354,71 @@ TEST(stored_form_is_the_same_state)
     buffer_deinit(&bytes);
     buffer_deinit(&again);
     txn_free(t);
+}
+
+TEST(the_invariant_notices_members_and_epochs_that_do_not_fit_the_state)
+{
+    struct txn *t = fresh();
+    init(t, -1, -1);
+    ASSERT_BREAKS(txn_invariant(t), t->start_ms, 6);
+    add(t, 1);
+    add(t, 2);
+    ASSERT_BREAKS(txn_invariant(t), t->state, TXN_COMPLETE_COMMIT);
+    ASSERT_BREAKS(txn_invariant(t), t->partitions.items[0].partition, 2);
+    ASSERT_BREAKS(txn_invariant(t), t->epoch, INT16_MAX);
+    ASSERT_BREAKS(txn_invariant(t), t->next_producer_id, 2000);
+    txn_free(t);
+}
+
+static void step_at_random(struct txn *t, struct rng *rng)
+{
+    int64_t known[] = {-1, t->producer_id, t->producer_id, t->previous_producer_id};
+    int64_t id = known[rng_below(rng, ARRAY_COUNT(known))];
+    int16_t epoch = rng_below(rng, 4) > 0 ? t->epoch : t->last_epoch;
+    switch (rng_below(rng, 5)) {
+    case 0:
+        init(t, id, epoch);
+        break;
+    case 1:
+        if (txn_check(t, (struct txn_producer){id, epoch}) == ERR_NONE)
+            add(t, (int32_t)rng_below(rng, 4));
+        break;
+    case 2:
+        end(t, id, epoch, rng_below(rng, 2) == 0, (int8_t)(1 + rng_below(rng, 2)));
+        break;
+    case 3:
+        txn_time_out(t, t->start_ms, 1000000, ids, &(struct txn_answer){0});
+        break;
+    default:
+        complete(t, id, epoch);
+    }
+}
+
+/* txn_check_change() would stop the process. The first steps are those of an old log, in which
+ * epochs overflow. The state is loaded again now and then. */
+TEST(no_commands_and_no_stored_state_stop_a_node)
+{
+    int unchecked = 0;
+    for (uint64_t seed = 0; seed < 20000; seed++) {
+        struct rng rng;
+        rng_init(&rng, seed);
+        struct txn *t = fresh();
+        init(t, -1, -1);
+        t->epoch = INT16_MAX - 3;
+        for (uint64_t step = 0; step < 40; step++) {
+            ids.renews = step >= seed % 30;
+            step_at_random(t, &rng);
+            txn_check_change(t, ids);
+            unchecked += t->is_unchecked && ids.renews;
+            if (rng_below(&rng, 8) > 0)
+                continue;
+            struct buffer bytes = {0};
+            txn_encode(t, &bytes);
+            txn_free(t);
+            assert_int_equal(txn_decode(SLICE("t"), buffer_slice(&bytes), &t), 0);
+            buffer_deinit(&bytes);
+        }
+        txn_free(t);
+    }
+    assert_true(unchecked > 0);
 }
