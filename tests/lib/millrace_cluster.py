@@ -22,6 +22,7 @@ from waiting import SLOWER
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 SCRIPT = str(ROOT / "deploy" / "cluster")
 os.environ.setdefault("MILLRACE_TEST_WAITS", "1")  # nodes check proto/base/waiting.h
+os.environ.setdefault("MILLRACE_TEST_INVARIANTS", "1")  # see proto/base/under_test.h
 METRICS_PASSWORD = "for-the-metrics-only"  # a secured node that a test scrapes needs it
 BROKEN = re.compile(r"Sanitizer:|runtime error:|broken invariant")
 

@@ -166,6 +166,7 @@ int cli_main(const struct simulation *s, int argc, char **argv)
     }
     if (count == 0)
         return usage();
+    setenv("MILLRACE_TEST_INVARIANTS", "1", 0);
     watch_death();
     setvbuf(stdout, nullptr, _IOLBF, 0);
     log_set_level(getenv("SIM_LOG") ? LOG_LEVEL_INFO : LOG_LEVEL_OFF);

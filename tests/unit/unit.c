@@ -19,6 +19,7 @@ int unit_run(CMFixtureFunction setup, CMFixtureFunction teardown)
 {
     if (tests_count == 0)
         return 1;
+    setenv("MILLRACE_TEST_INVARIANTS", "1", 0);
     return _cmocka_run_group_tests("tests", tests, tests_count, setup, teardown);
 }
 

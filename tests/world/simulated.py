@@ -145,7 +145,8 @@ class Simulated(Cluster):
             self.paused.discard(node)
             self.processes[node] = Process(
                 node, [self.binary, "server", folder / "server.properties"], folder / "log",
-                {"MILLRACE_TEST_WAITS": "1", **self.variables, **(env or {})})
+                {"MILLRACE_TEST_WAITS": "1", "MILLRACE_TEST_INVARIANTS": "1", **self.variables,
+                 **(env or {})})
         self._await_ready(nodes, timeout_s)
 
     def _await_ready(self, nodes: Sequence[int], timeout_s: float) -> None:

@@ -104,6 +104,7 @@ int group_classic_decode(struct group_classic *g, struct slice blob, int64_t now
         g->shrunk = g->members_count > g->config.size_max ||
                     (g->state == GROUP_STABLE && slice_is_null(g->leader));
         g->join_deadline_ms = g->shrunk ? now_ms : GROUP_NEVER;
+        g->is_unchecked = !group_classic_invariant(g, GROUP_WITH_MEMBERS);
         return 0;
     }
     struct group_config config = g->config;

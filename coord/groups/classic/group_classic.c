@@ -302,17 +302,9 @@ static void rejoin_answer(struct group_classic *g, struct group_member *m, enum 
     fx->replies.items[fx->replies.count - 1].skip_assignment = m->rejoin_skip;
 }
 
-void group_classic_persisted(struct group_classic *g, uint64_t number, enum error_code err,
-                             int64_t now_ms, struct group_effects *fx)
+static void assignment_persisted(struct group_classic *g, enum error_code err, int64_t now_ms,
+                                 struct group_effects *fx)
 {
-    g->writes_ended = MAX(g->writes_ended, number);
-    GROUP_MEMBERS(m, g)
-    {
-        if (m->rejoin_number == number && m->join_token != nullptr)
-            rejoin_answer(g, m, err, fx);
-    }
-    if (g->assignment_number != number || g->state != GROUP_COMPLETING_REBALANCE)
-        return;
     g->assignment_number = 0;
     if (err != ERR_NONE) {
         group_sync_reset(g, err, fx);
@@ -327,6 +319,20 @@ void group_classic_persisted(struct group_classic *g, uint64_t number, enum erro
         group_member_alive(m, now_ms);
         group_reply_synced(g, m, fx);
     }
+}
+
+void group_classic_persisted(struct group_classic *g, uint64_t number, enum error_code err,
+                             int64_t now_ms, struct group_effects *fx)
+{
+    g->writes_ended = MAX(g->writes_ended, number);
+    GROUP_MEMBERS(m, g)
+    {
+        if (m->rejoin_number == number && m->join_token != nullptr)
+            rejoin_answer(g, m, err, fx);
+    }
+    if (g->assignment_number == number && g->state == GROUP_COMPLETING_REBALANCE)
+        assignment_persisted(g, err, now_ms, fx);
+    group_classic_changed(g);
 }
 
 static void expire_members(struct group_classic *g, int64_t now_ms, struct group_effects *fx)
@@ -372,6 +378,7 @@ void group_classic_tick(struct group_classic *g, int64_t now_ms, struct group_ef
     group_classic_left(g, now_ms, fx);
     if (g->state == GROUP_PREPARING_REBALANCE && g->join_deadline_ms <= now_ms)
         join_due(g, now_ms, fx);
+    group_classic_changed(g);
 }
 
 int64_t group_classic_deadline(const struct group_classic *g)

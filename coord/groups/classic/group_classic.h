@@ -19,6 +19,7 @@
  */
 #pragma once
 
+#include "coord/groups/group_checks.h"
 #include "coord/groups/group_notes.h"
 #include "proto/base/arena.h"
 #include "proto/base/buffer.h"
@@ -89,7 +90,8 @@ struct group_classic {
     /* Ids that MEMBER_ID_REQUIRED gave out, and that have not joined yet -> int64_t deadline_ms */
     struct map pending;
 
-    bool shrunk; /* members left; group_classic_left() rebalances the others */
+    bool shrunk;       /* members left; group_classic_left() rebalances the others */
+    bool is_unchecked; /* see group_checks.h */
 
     int64_t state_since_ms; /* when PREPARING or COMPLETING began */
     /* set in PREPARING */
@@ -243,6 +245,8 @@ void group_classic_postpone(struct group_classic *g, struct group_break b);
 
 /* True when the durable state has everything that is in memory. */
 bool group_classic_is_idle(const struct group_classic *g);
+
+[[nodiscard]] bool group_classic_invariant(const struct group_classic *g, enum group_depth depth);
 
 /* The name that Kafka uses. */
 const char *group_state_name(enum group_state state);

@@ -70,3 +70,8 @@ void group_member_alive(struct group_member *m, int64_t now_ms);
 /* Removes the member. Call group_classic_left() afterwards. */
 void group_member_drop(struct group_classic *g, struct group_member *m, enum error_code err,
                        struct group_effects *fx);
+
+/* --- The invariant (group_invariant.c) --- */
+
+/* Call it at the end of an event. */
+void group_classic_changed(const struct group_classic *g);

@@ -175,4 +175,5 @@ void group_classic_join(struct group_classic *g, const struct group_join *in, in
         join_unknown(g, in, now_ms, fx);
     else
         join_known(g, in, now_ms, fx);
+    group_classic_changed(g);
 }

@@ -57,6 +57,7 @@ void group_classic_sync(struct group_classic *g, const struct group_sync *in, in
         group_reply_synced(g, m, fx);
     else if (slice_equal(g->leader, m->id) && g->assignment_number == 0)
         assignments_take(g, in, fx);
+    group_classic_changed(g);
 }
 
 enum error_code group_classic_heartbeat(struct group_classic *g, struct slice member_id,
@@ -99,6 +100,7 @@ void group_classic_left(struct group_classic *g, int64_t now_ms, struct group_ef
     if (g->state == GROUP_PREPARING_REBALANCE || g->shrunk)
         group_rebalance(g, now_ms, fx);
     g->shrunk = false;
+    group_classic_changed(g);
 }
 
 enum error_code group_classic_check_commit(struct group_classic *g, struct slice member_id,

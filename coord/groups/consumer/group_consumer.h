@@ -118,6 +118,7 @@ struct group_consumer {
     uint64_t regexes_key;    /* hash of the cluster's topics and ACLs when they were matched */
     bool regexes_by_host;    /* an ACL of a topic is only for some hosts */
     struct list answers;     /* struct consumer_answer.link: answers that wait for a write */
+    bool is_unchecked;       /* see group_checks.h */
 };
 
 /* Moves the topics that the client may describe to the front, in their order. Returns how many
@@ -224,6 +225,8 @@ int64_t group_consumer_deadline(const struct group_consumer *g);
 void group_consumer_postpone(struct group_consumer *g, struct group_break b);
 /* True when the durable state has everything that is in memory. */
 bool group_consumer_is_idle(const struct group_consumer *g);
+
+[[nodiscard]] bool group_consumer_invariant(const struct group_consumer *g, enum group_depth depth);
 
 /* The name that Kafka uses. */
 const char *group_consumer_state_name(const struct group_consumer *g);

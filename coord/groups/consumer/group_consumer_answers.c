@@ -62,7 +62,7 @@ static void answer_send(struct consumer_answer *a, enum error_code err, struct g
 }
 
 /* Begins a write if something has changed and no write is on its way. Sends the answers that wait
- * for no write. */
+ * for no write. Events end with this. */
 void consumer_flush(struct group_consumer *g, struct group_effects *fx)
 {
     if (g->unwritten && g->writes_ended == g->writes) {
@@ -74,6 +74,7 @@ void consumer_flush(struct group_consumer *g, struct group_effects *fx)
             break;
         answer_send(a, ERR_NONE, fx);
     }
+    consumer_changed(g);
 }
 
 void group_consumer_persisted(struct group_consumer *g, uint64_t number, struct group_effects *fx)

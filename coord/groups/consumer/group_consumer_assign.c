@@ -17,8 +17,6 @@ bool consumer_member_wants(const struct group_consumer *g, const struct consumer
 }
 
 constexpr int FIRST_EPOCH = 2; /* as in Kafka */
-constexpr int32_t EPOCH_MAX =
-    INT32_MAX - 1000000; /* an event raises it by the number of members at most */
 
 /* The cluster's topics that at least one member subscribes to. */
 struct wanted {
@@ -139,7 +137,7 @@ static void given_at(struct partition_set *set, int32_t epoch)
 
 void consumer_epochs_renew(struct group_consumer *g)
 {
-    if (g->epoch < EPOCH_MAX)
+    if (g->epoch < CONSUMER_EPOCH_MAX)
         return;
     CONSUMER_MEMBERS(m, g)
     {

@@ -299,8 +299,10 @@ int group_consumer_decode(struct group_consumer *g, struct slice blob, int64_t n
     g->unwritten = false;
     bool good = known && r.err == 0 && wire_remaining(&r) == 0;
     arena_deinit(&arena);
-    if (good)
+    if (good) {
+        consumer_loaded(g);
         return 0;
+    }
     struct consumer_config config = g->config;
     group_consumer_deinit(g);
     group_consumer_init(g, &config);

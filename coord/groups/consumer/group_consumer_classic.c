@@ -262,6 +262,7 @@ enum error_code group_consumer_heartbeat_classic(struct group_consumer *g, struc
         return ERR_ILLEGAL_GENERATION;
     m->session_deadline_ms = event->now_ms + m->classic.session_ms;
     consumer_epoch_follow(g, false, event); /* the next JoinGroup writes a new epoch */
+    consumer_changed(g);
     if (m->epoch < g->epoch || m->state == CONSUMER_UNREVOKED ||
         (m->state == CONSUMER_UNRELEASED && !waits_for_others(g, m)))
         return told_to_rejoin(m, event);

@@ -4,6 +4,9 @@
 #include "coord/groups/classic/group_internal.h"
 #include "coord/groups/consumer/group_consumer.h"
 
+/* From here on, epochs begin again. An event raises one by the number of members at most. */
+constexpr int32_t CONSUMER_EPOCH_MAX = INT32_MAX - 1000000;
+
 /* An answer that waits for a write. */
 struct consumer_answer {
     struct list link; /* sorted by number */
@@ -128,6 +131,13 @@ void consumer_answers_free(struct group_consumer *g);
 
 void consumer_refuse(struct group_effects *fx, void *token, enum error_code err, const char *text);
 void consumer_flush(struct group_consumer *g, struct group_effects *fx);
+
+/* --- The invariant (group_consumer_invariant.c) --- */
+
+/* Call it when the group was made from a stored state, or from a classic group. */
+void consumer_loaded(struct group_consumer *g);
+/* Call it at the end of an event. */
+void consumer_changed(const struct group_consumer *g);
 
 /* For group_bytes.h. */
 size_t consumer_names_bytes(const struct consumer_names *names);

@@ -105,6 +105,7 @@ int group_consumer_from_classic(struct group_consumer *g, struct group_classic *
     g->writes = classic->writes;
     g->writes_ended = classic->writes_ended;
     g->unwritten = true;
+    consumer_loaded(g);
     /* Members that wait for an answer have to join again, now as members of the new group. */
     group_classic_abandon(classic, ERR_REBALANCE_IN_PROGRESS, fx);
     return 0;
@@ -193,4 +194,5 @@ void group_consumer_to_classic(struct group_consumer *g, struct group_classic *c
     consumer_answers_end(g, fx);
     group_persist(classic, fx);
     group_rebalance(classic, event->now_ms, fx);
+    classic->is_unchecked = !group_classic_invariant(classic, GROUP_WITH_MEMBERS);
 }

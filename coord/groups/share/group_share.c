@@ -35,6 +35,11 @@ void group_share_deinit(struct group_share *g)
     consumer_names_free(&g->awaited);
 }
 
+static void check_invariant(const struct group_share *g)
+{
+    CHECK(g->is_unchecked || group_share_invariant(g, group_depth_for(g->members.count)));
+}
+
 /* --- Epochs --- */
 
 static void epoch_begin(struct group_share *g, struct group_effects *fx)
@@ -237,6 +242,7 @@ void group_share_heartbeat(struct group_share *g, const struct group_share_heart
         note(fx, NOTE_LEFT, &g->members.items[at], 0);
         member_remove(g, at, fx);
         reply->beat.epoch = in->epoch;
+        check_invariant(g);
         return;
     }
     if (!known)
@@ -253,6 +259,7 @@ void group_share_heartbeat(struct group_share *g, const struct group_share_heart
         assignment_tell(m, &reply->beat, &fx->arena);
     reply->beat.epoch = m->epoch;
     reply->beat.interval_ms = interval_ms(g, e, wanted->count > 0);
+    check_invariant(g);
 }
 
 /* --- Time --- */
@@ -269,6 +276,7 @@ int group_share_tick(struct group_share *g, const struct group_share_event *e,
         member_remove(g, i, fx);
         out++;
     }
+    check_invariant(g);
     return out;
 }
 

@@ -45,6 +45,7 @@ struct group_share {
     bool lacks;              /* that image lacks share-partitions that members want */
     int64_t ask_after_ms;    /* earliest time to ask for them again */
     int64_t assign_after_ms; /* earliest time of the next assignment */
+    bool is_unchecked;       /* see group_checks.h */
 };
 
 struct group_share_event {
@@ -83,6 +84,8 @@ int group_share_tick(struct group_share *g, const struct group_share_event *e,
                      struct group_effects *fx);
 int64_t group_share_deadline(const struct group_share *g);
 void group_share_postpone(struct group_share *g, struct group_break b);
+
+[[nodiscard]] bool group_share_invariant(const struct group_share *g, enum group_depth depth);
 
 const char *group_share_state_name(const struct group_share *g);
 size_t group_share_bytes(const struct group_share *g);

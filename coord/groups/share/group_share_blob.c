@@ -97,6 +97,7 @@ int group_share_decode(struct group_share *g, struct slice blob, int64_t now_ms,
     }
     tags_decode(&r, g);
     arena_deinit(&arena);
+    g->is_unchecked = !group_share_invariant(g, GROUP_WITH_MEMBERS);
     good = good && g->epoch > 0 && g->assignment_epoch > 0;
     return good && r.err == 0 && wire_remaining(&r) == 0 ? 0 : -EBADMSG;
 }

@@ -152,8 +152,10 @@ int streams_group_decode(struct streams_group *g, struct slice blob,
     arena_deinit(&arena);
     if (good && g->topology != nullptr)
         streams_topology_follow(g->topology, event->img);
-    if (good)
+    if (good) {
+        g->is_unchecked = !streams_group_invariant(g, GROUP_WITH_MEMBERS);
         return 0;
+    }
     streams_group_deinit(g);
     streams_group_init(g);
     *time_ms = 0;

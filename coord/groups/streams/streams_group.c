@@ -26,6 +26,11 @@ static void note(struct group_effects *fx, enum group_note_kind kind,
         fx, (struct group_note){kind, m->id, m->client_id, m->client_host, .number = number});
 }
 
+static void check_invariant(const struct streams_group *g)
+{
+    CHECK(g->is_unchecked || streams_group_invariant(g, group_depth_for(g->members.count)));
+}
+
 /* --- Epochs --- */
 
 /* When the epochs are used up, they begin again. Members are fenced, and keep their tasks until
@@ -274,6 +279,7 @@ void streams_group_heartbeat(struct streams_group *g, struct streams_heartbeat *
         return;
     if (in->member_epoch < 0) {
         leave(g, m, beat, fx);
+        check_invariant(g);
         return;
     }
     if (!topology_take(g, beat))
@@ -283,6 +289,7 @@ void streams_group_heartbeat(struct streams_group *g, struct streams_heartbeat *
     if (in->member_epoch == 0 || member_check(g, m, beat, &owned))
         live(g, m, beat, in->active_tasks_count >= 0 ? &owned : nullptr, event->now_ms, fx);
     partition_set_deinit(&owned);
+    check_invariant(g);
 }
 
 /* --- Offsets --- */
@@ -370,6 +377,7 @@ int streams_group_tick(struct streams_group *g, const struct consumer_event *eve
         epoch_begin(g, count, fx);
     if (g->delay_end_ms <= event->now_ms)
         assign(g, event->now_ms, fx);
+    check_invariant(g);
     return count;
 }
 

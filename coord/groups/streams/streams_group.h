@@ -107,6 +107,7 @@ struct streams_group {
     /* not durable */
     int64_t delay_end_ms;    /* of the wait for more members; GROUP_NEVER: there is none */
     int64_t assign_after_ms; /* earliest time of the next assignment */
+    bool is_unchecked;       /* see group_checks.h */
 };
 
 void streams_group_init(struct streams_group *g);
@@ -151,6 +152,8 @@ const struct given_up *streams_group_lacks(const struct streams_group *g, struct
 enum error_code streams_group_check_fetch(const struct streams_group *g, struct slice member_id,
                                           int32_t epoch);
 bool streams_group_subscribes(const struct streams_group *g, struct slice topic);
+
+[[nodiscard]] bool streams_group_invariant(const struct streams_group *g, enum group_depth depth);
 
 /* The name that Kafka uses. */
 const char *streams_group_state_name(const struct streams_group *g);

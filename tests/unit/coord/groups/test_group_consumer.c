@@ -4,6 +4,7 @@
 #include "consumer_kit.h"
 
 #include "coord/groups/consumer/group_consumer_internal.h"
+#include "tests/unit/invariants.h"
 
 TEST(the_first_member_has_all_at_once)
 {
@@ -652,5 +653,48 @@ TEST(the_votes_of_a_large_divided_group_are_counted_quickly)
     clock_t began = clock();
     assert_true(slice_equals_text(group_consumer_assignor(&k->g), "range"));
     assert_true(clock() - began < CLOCKS_PER_SEC / 4);
+    ck_free(k);
+}
+
+TEST(the_invariant_notices_a_partition_with_two_owners)
+{
+    struct consumer_kit *k = ck_new(1);
+    struct group_consumer *g = &k->g;
+    ck_topic(k, "a", 2);
+    ck_join(k, 0, "a");
+    ck_join(k, 1, "a");
+    ck_settle(k, 2);
+    struct consumer_member *a = group_consumer_find(g, SLICE("m0"));
+    struct consumer_member *b = group_consumer_find(g, SLICE("m1"));
+    ASSERT_BREAKS(group_consumer_invariant(g, GROUP_FIELDS), g->assignment_epoch, g->epoch + 1);
+    ASSERT_BREAKS(group_consumer_invariant(g, GROUP_WITH_MEMBERS), a->assigned, b->assigned);
+    ASSERT_BREAKS(group_consumer_invariant(g, GROUP_WITH_MEMBERS), a->target, b->target);
+    ASSERT_BREAKS(group_consumer_invariant(g, GROUP_WITH_MEMBERS), a->epoch, g->epoch + 1);
+    k->writes_held = true;
+    ck_join(k, 2, "a"); /* its answer waits for a write */
+    ASSERT_BREAKS(group_consumer_invariant(g, GROUP_FIELDS), g->writes_ended, g->writes);
+    ck_free(k);
+}
+
+TEST(a_stored_group_that_breaks_the_invariant_is_served)
+{
+    struct consumer_kit *k = ck_new(1);
+    struct consumer_config config = k->g.config;
+    struct buffer blob = {0};
+    ck_topic(k, "a", 2);
+    ck_join(k, 0, "a");
+    k->g.epoch--;
+    group_consumer_encode(&k->g, 0, &blob);
+    group_consumer_deinit(&k->g);
+    group_consumer_init(&k->g, &config);
+    assert_int_equal(group_consumer_decode(&k->g, buffer_slice(&blob), k->now_ms, &(int64_t){0}),
+                     0);
+    assert_true(k->g.is_unchecked);
+    struct group_effects fx;
+    group_effects_init(&fx);
+    struct consumer_event event = {kit_image(&k->kit), .now_ms = k->now_ms};
+    assert_int_equal(group_consumer_tick(&k->g, &event, &fx), 0);
+    group_effects_deinit(&fx);
+    buffer_deinit(&blob);
     ck_free(k);
 }

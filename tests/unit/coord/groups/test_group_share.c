@@ -5,6 +5,7 @@
 #include "coord/image/image_shares.h"
 #include "coord/image/resource_config.h"
 #include "proto/base/rng.h"
+#include "tests/unit/invariants.h"
 
 #define GROUP SLICE("g")
 constexpr int SESSION_MS = 45000;
@@ -342,4 +343,18 @@ KIT_TEST(durations_are_read_as_in_iso_8601)
         snprintf(text, sizeof(text), "by_duration:%s", *wrong);
         assert_int_equal(share_reset_duration_ms(slice_from_text(text)), -1);
     }
+}
+
+KIT_TEST(the_invariant_notices_a_member_without_its_target)
+{
+    struct world *w = *state;
+    struct group_share *g = &w->g;
+    assert_int_equal(kit_topic(&w->kit, "a", 2, 1), ERR_NONE);
+    assert_int_equal(beat_as(w, 0, 0, "a"), ERR_NONE);
+    assert_int_equal(beat_as(w, 1, 0, "a"), ERR_NONE);
+    settle(w);
+    struct group_share_member *m = g->members.items;
+    ASSERT_BREAKS(group_share_invariant(g, GROUP_FIELDS), g->assignment_epoch, 0);
+    ASSERT_BREAKS(group_share_invariant(g, GROUP_WITH_MEMBERS), m[0].assigned.count, 0);
+    ASSERT_BREAKS(group_share_invariant(g, GROUP_WITH_MEMBERS), m[0].id, m[1].id);
 }

@@ -1,6 +1,8 @@
 /* Members of a classic group: assignments, heartbeats, leaving, commits, timeouts. */
 #include "group_kit.h"
 
+#include "tests/unit/invariants.h"
+
 TEST(an_assignment_is_told_only_once_it_is_durable)
 {
     struct group_kit *k = group_kit_new();
@@ -256,5 +258,38 @@ TEST(a_coordinator_that_goes_answers_who_waits)
     group_classic_abandon(&k->g, ERR_NOT_COORDINATOR, &fx);
     kit_take(k, &fx);
     assert_int_equal(k->answers[joins].err, ERR_NOT_COORDINATOR);
+    group_kit_free(k);
+}
+
+TEST(the_invariant_notices_what_would_let_a_group_hang)
+{
+    struct group_kit *k = group_kit_new();
+    struct group_classic *g = &k->g;
+    char ids[2][64];
+    kit_stable(k, ids, 2);
+    struct group_member *m = group_member_find(g, slice_from_text(ids[1]));
+    ASSERT_BREAKS(group_classic_invariant(g, GROUP_FIELDS), g->state, GROUP_EMPTY);
+    ASSERT_BREAKS(group_classic_invariant(g, GROUP_FIELDS), g->state, GROUP_PREPARING_REBALANCE);
+    ASSERT_BREAKS(group_classic_invariant(g, GROUP_FIELDS), g->leader, SLICE("gone"));
+    ASSERT_BREAKS(group_classic_invariant(g, GROUP_FIELDS), g->members_count, 3);
+    ASSERT_BREAKS(group_classic_invariant(g, GROUP_WITH_MEMBERS), g->joined_count, 1);
+    ASSERT_BREAKS(group_classic_invariant(g, GROUP_WITH_MEMBERS), m->sync_token, k);
+    group_kit_free(k);
+}
+
+TEST(a_stored_group_that_breaks_the_invariant_is_served)
+{
+    struct group_kit *k = group_kit_new();
+    struct buffer blob = {0};
+    char ids[2][64];
+    kit_stable(k, ids, 2);
+    ((uint8_t *)k->g.leader.data)[0]++;
+    group_classic_encode(&k->g, 0, &blob);
+    group_classic_deinit(&k->g);
+    group_classic_init(&k->g, &k->config);
+    assert_int_equal(group_classic_decode(&k->g, buffer_slice(&blob), k->now_ms, &(int64_t){0}), 0);
+    assert_true(k->g.is_unchecked);
+    assert_int_equal(k->answers[kit_sync(k, ids[1], k->g.generation, nullptr)].err, ERR_NONE);
+    buffer_deinit(&blob);
     group_kit_free(k);
 }

@@ -2,6 +2,7 @@
 #include "streams_kit.h"
 
 #include "proto/base/rng.h"
+#include "tests/unit/invariants.h"
 
 constexpr int SEEDS = 60;
 constexpr int STEPS = 300;
@@ -315,4 +316,19 @@ TEST(no_task_runs_twice_whatever_is_lost_and_the_group_settles)
         expect_balanced(k, members, 2 * partitions, copies * partitions);
         sk_free(k);
     }
+}
+
+TEST(the_invariant_notices_an_active_task_with_two_owners)
+{
+    struct streams_kit *k = counting(2, 1, 0);
+    struct streams_group *g = &k->g;
+    ASSERT_BREAKS(streams_group_invariant(g, GROUP_FIELDS), g->stopper, SLICE("gone"));
+    sk_settle(k, 0, 2);
+    struct streams_member *m[2];
+    int count = 0;
+    MAP_FOR_EACH (entry, &g->members)
+        m[count++] = entry->value;
+    ASSERT_BREAKS(streams_group_invariant(g, GROUP_FIELDS), g->assignment_epoch, g->epoch + 1);
+    ASSERT_BREAKS(streams_group_invariant(g, GROUP_WITH_MEMBERS), m[0]->revoking, m[1]->assigned);
+    sk_free(k);
 }
