@@ -32,6 +32,8 @@
  *   leader has acknowledged. So it must also have reached the start of the leader's epoch.
  * - A follower restarts with an empty disk while the proposal to add it is on its way. So a
  *   proposal names the broker epoch under which the follower has fetched (KIP-903).
+ *
+ * isr_invariant.c checks these rules after each change.
  */
 #include "proto/base/backoff.h"
 #include "proto/base/logging.h"
@@ -138,9 +140,14 @@ struct follower *isr_find_follower(struct partition *p, int32_t node_id)
     return nullptr;
 }
 
+bool isr_lacks_start(const struct partition *p, const struct follower *f)
+{
+    return f->late_start > 0 && f->log_start_offset > partition_start_offset(p);
+}
+
 bool isr_must_start_over(const struct partition *p, const struct follower *f)
 {
-    return retention_follower_lacks_start(p, f) && !isr_maximal_has(p, f->node_id) &&
+    return isr_lacks_start(p, f) && !isr_maximal_has(p, f->node_id) &&
            !partition_is_under_min_isr(p);
 }
 
@@ -159,6 +166,7 @@ void isr_note_fetch(struct partition *p, struct follower *f, const struct follow
     if (offset > f->end_offset)
         f->pace_ms = f->fetch_ms != FOLLOWER_NEVER ? now_ms - f->fetch_ms : 0;
     f->end_offset = MUTANT(MUTANT_SENT_COUNTS) ? MAX(offset, fetch->sent_offset) : offset;
+    f->confirmed_offset = MAX(f->confirmed_offset, offset);
     f->fetch_ms = now_ms;
     if (offset >= f->fetch_leader_end || fetch->sent_offset < f->fetch_leader_end) {
         f->fetch_leader_end = leader_end;
@@ -244,8 +252,8 @@ bool partition_is_replicated(const struct partition *p)
 /* Whether a member lacks the beginning of the log, and writes can go on without it. */
 static bool is_dispensable(const struct partition *p, const struct follower *f)
 {
-    return retention_follower_lacks_start(p, f) && in_isr(p, f->node_id) &&
-           !partition_is_under_min_isr(p) && !partition_is_at_min_isr(p);
+    return isr_lacks_start(p, f) && in_isr(p, f->node_id) && !partition_is_under_min_isr(p) &&
+           !partition_is_at_min_isr(p);
 }
 
 bool partition_is_settled(const struct partition *p, int64_t now_ms)
@@ -256,7 +264,7 @@ bool partition_is_settled(const struct partition *p, int64_t now_ms)
         const struct follower *f = &p->followers[i];
         if (!in_isr(p, f->node_id) && now_ms - f->fetch_ms <= isr_joining_ms(f))
             return false;
-        if (retention_start_is_unchecked(p, f) || is_dispensable(p, f))
+        if (is_dispensable(p, f))
             return false;
     }
     return !p->proposed && !p->state.successor.named && partition_is_replicated(p);

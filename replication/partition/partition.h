@@ -23,31 +23,11 @@
 #include "proto/missed_marker.h"
 #include "proto/validate.h"
 #include "replication/log/log.h"
+#include "replication/partition/partition_mirroring.h"
 
 struct fetcher_position;
 
 constexpr int REPLICAS_MAX = 32; /* the most replicas that a partition may have */
-
-/* Who may append to a partition. */
-enum partition_writers {
-    WRITERS_CLIENTS,
-    WRITERS_SOURCE,      /* a mirror's source */
-    WRITERS_SOURCE_LAST, /* likewise, but clients soon may */
-    WRITERS_TRANSACTIONS /* only transactions, until they have ended */
-};
-
-/* What the metadata says about a partition's mirror; all zero without one. The fields are those of
- * struct mirror_partition in coord/image/image_mirrors.h. */
-struct partition_mirroring {
-    enum partition_writers writers;
-    bool cuts, holds, keeps_longer;
-    bool consistent; /* a failover may cut it at held_offset, and without that anywhere */
-    bool corrects;   /* the leader may have end_offset raised, and lost_offset lowered */
-    int32_t end_epoch, own_epoch;
-    int64_t end_offset, lost_offset, lost_end_offset, held_offset;
-    struct slice commits; /* valid during partition_apply() only */
-    int64_t wall_ms;      /* the time for markers that it writes */
-};
 
 /* The head of a tiered partition, copied from the metadata (partition_tier.h). The store has the
  * records [start_offset, end_offset). All is 0 if there is no head. */
@@ -200,7 +180,6 @@ struct follower_fetch {
     int32_t last_fetched_epoch; /* -1: not given */
     int64_t log_start_offset;   /* the follower's own log start, as stored on its disk */
     int64_t sent_offset;        /* how far a stream has sent; it proves nothing. 0: no stream */
-    bool pauses;                /* it wants no records for now; older followers do that */
 };
 
 /* Notes a follower's position, which may advance the high watermark and expand the ISR. Nothing is
@@ -325,8 +304,9 @@ struct partition_marks {
     int64_t log_end_offset;
 };
 struct partition_marks partition_marks(const struct partition *p);
-/* Unless the log has failed, no offset is above its end, whatever a disk or a leader has said. */
-bool partition_invariant(const struct partition *p);
+/* Unless the log has failed, no offset is above its end, whatever a disk or a leader has said. And
+ * a leader has kept the rules of the ISR (isr.c). */
+[[nodiscard]] bool partition_invariant(const struct partition *p);
 
 /* An idle follower went on fetching from `offset` until fetch_ms, and the log ended there all that
  * time. Call it before the next tick after an append. */

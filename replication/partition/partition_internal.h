@@ -4,9 +4,9 @@
 #pragma once
 
 #include "replication/partition/cut.h"
+#include "replication/partition/mirror_hooks.h"
 #include "replication/partition/partition.h"
 #include "replication/partition/partition_compare.h"
-#include "replication/partition/partition_mirror.h"
 
 /* How long the leader waits before it sends a refused proposal again, or proposes its follower
  * again. The pause doubles with each refusal, up to the second value. It saves space in the
@@ -23,14 +23,12 @@ constexpr int ISR_JOINING_LAG_MS = 4 * ISR_JOINING_WAIT_MS;
 /* A time long ago. The present time can be subtracted from it without an overflow. */
 constexpr int64_t FOLLOWER_NEVER = INT64_MIN / 2;
 
-/* An answer that tells a follower to truncate has arrived after this time, or never will. */
-constexpr int FOLLOWER_CUT_MS = 6000;
-
 /* What the leader knows of a replica in the current leader epoch. */
 struct follower {
     int32_t node_id;
     int64_t broker_epoch;     /* -1: unknown */
     int64_t end_offset;       /* end of its log on its disk; -1: it has not fetched in this epoch */
+    int64_t confirmed_offset; /* its highest end_offset in this epoch, for isr_invariant() */
     int64_t log_start_offset; /* -1: unknown */
     int64_t caught_up_ms;     /* when it last had the leader's whole log; or FOLLOWER_NEVER */
     int64_t fetch_ms;         /* when it fetched last */
@@ -39,9 +37,9 @@ struct follower {
     int64_t leader_end_ms;    /* which came at this time */
     int refusals;             /* refused proposals to add it, since it was last in the ISR */
     int64_t refused_until_ms; /* it is not proposed before this time */
-    int64_t checked_start;    /* its log start when partition_check_starts() last looked */
-    int64_t cut_from, cut_ms; /* where and when it was last told to truncate, in a mirror */
-    bool deleted_early;       /* what that found */
+    int64_t cut_from, cut_ms; /* for mirror_awaits_cut() */
+    /* Its log start when ../tier/leave.c found that it has to copy the log anew; 0: it need not. */
+    int64_t late_start;
 };
 
 /* For how long after a fetch the high watermark may wait for a follower outside the ISR. A wait
@@ -86,8 +84,12 @@ struct partition {
     bool leaving; /* the node stops */
     int64_t high_watermark;
     int64_t raised_watermark; /* the highest since the last cut, for partition_invariant() */
-    int64_t clock_ms;         /* the latest monotonic time seen */
+    /* The high watermark after the last image, setting, cut or change of the log folder. A leader
+     * has raised it from there by its own count, which isr_invariant() checks. */
+    int64_t given_watermark;
+    int64_t clock_ms; /* the latest monotonic time seen */
 
+    struct partition_mirror *mirror; /* owned; only ../mirror/ looks into it */
     struct partition_compare compare;
     const char *refused_cut; /* why the last cut was refused; NULL: it was made */
 
@@ -104,7 +106,7 @@ struct partition {
     int64_t awaited_since_ms; /* since this time */
 
     /* leader only */
-    struct partition_mirror mirror;
+    bool unready; /* it takes no batch, and begins to lead once more with the next image */
     int64_t epoch_start_offset;
     bool proposed;                           /* `proposal` is unsettled and in the maximal ISR */
     struct follower followers[REPLICAS_MAX]; /* in the order of state.replicas */
@@ -143,13 +145,6 @@ bool tier_sends_to_tail(const struct partition *p, const struct follower_fetch *
 enum error_code tier_follow_tail(struct partition *p, const struct fetched *answer, int64_t now_ms,
                                  struct partition_effects *fx);
 
-/* --- partition_retention.c --- */
-
-void retention_note_start(struct follower *f, int64_t log_start_offset);
-bool retention_start_is_unchecked(const struct partition *p, const struct follower *f);
-/* Whether it has deleted records that the leader has, and that retention must keep. */
-bool retention_follower_lacks_start(const struct partition *p, const struct follower *f);
-
 /* --- partition_handover.c --- */
 
 static inline bool handover_runs(const struct partition *p)
@@ -170,8 +165,10 @@ void isr_reset(struct partition *p, int64_t now_ms);
  * the ISR has to catch up again before it can return. */
 void isr_update(struct partition *p, const struct partition_state *before);
 struct follower *isr_find_follower(struct partition *p, int32_t node_id);
-/* Whether a follower has to copy the log anew, because it lacks the beginning. It does so only
- * while no election can count on it. */
+/* Whether a follower has left out records that only the store had, and the tier is switched off. */
+bool isr_lacks_start(const struct partition *p, const struct follower *f);
+/* Whether such a follower has to copy the log anew now. It does so only while no election can count
+ * on it. */
 bool isr_must_start_over(const struct partition *p, const struct follower *f);
 /* Notes the position from which a follower fetched. */
 void isr_note_fetch(struct partition *p, struct follower *f, const struct follower_fetch *fetch,
@@ -196,6 +193,8 @@ bool isr_may_lead_next(const struct partition *p, const struct follower *f);
 /* Proposes the same ISR with a verdict. No proposal may be unsettled. */
 void isr_propose_verdict(struct partition *p, enum handover_verdict verdict, int64_t now_ms,
                          struct partition_effects *fx);
+/* Whether a leader has kept the rules at the head of isr.c. */
+[[nodiscard]] bool isr_invariant(const struct partition *p);
 
 /* partition_undeleted.c. The leader's epoch has begun. */
 enum error_code undeleted_after_leading(struct partition *p, struct partition_effects *fx);

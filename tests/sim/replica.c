@@ -57,8 +57,9 @@ static void flush_start(struct sim *s, struct replica *r)
 void replica_react(struct sim *s, struct replica *r, const struct partition_effects *fx)
 {
     r->settled = false;
-    if (!partition_invariant(r->partition))
-        fail(s, "node %d: an offset of partition %d is above its end", r->node, r->index);
+    /* A mutant has to be found by the harm that it does, which proves the other checks. */
+    if (mutant_active == 0 && !partition_invariant(r->partition))
+        fail(s, "node %d: the invariant of partition %d is broken", r->node, r->index);
     if (fx->appended)
         flush_start(s, r);
     if (fx->propose)
@@ -348,12 +349,6 @@ static void tick(struct sim *s, struct replica *r)
     flush_start(s, r);
 }
 
-static void retention(struct sim *s, struct replica *r)
-{
-    partition_check_starts(r->partition, node_age(s, r->node));
-    (void)partition_apply_retention(r->partition, node_age(s, r->node));
-}
-
 void replica_remove_deleted(struct sim *s, struct replica *r)
 {
     if (!r->offline)
@@ -446,6 +441,6 @@ void replica_step(struct sim *s, struct replica *r)
     if (s->now_ms % 50 == r->node)
         tick(s, r);
     if (s->now_ms % 250 == r->node)
-        retention(s, r);
+        (void)partition_apply_retention(r->partition, node_age(s, r->node));
     produce_check(s, r);
 }

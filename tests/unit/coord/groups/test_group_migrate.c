@@ -110,11 +110,14 @@ static void subscription(struct migrate_kit *k, const struct classic_client *c, 
 }
 
 /* Handles the answer to a join. Returns UNKNOWN_SERVER_ERROR if there is no answer yet. */
+/* What the helpers return while a request waits. */
+constexpr enum error_code NO_ANSWER = ERR_UNKNOWN_SERVER_ERROR;
+
 static enum error_code joined(struct migrate_kit *k, int i, int token)
 {
     struct classic_client *c = &k->clients[i];
     if (!k->told[token].came)
-        return ERR_UNKNOWN_SERVER_ERROR;
+        return NO_ANSWER;
     enum error_code err = k->told[token].err;
     if (err == ERR_NONE || err == ERR_MEMBER_ID_REQUIRED)
         strcpy(c->id, k->told[token].member_id);
@@ -185,7 +188,7 @@ static enum error_code sync(struct migrate_kit *k, int i, const struct group_ass
         group_classic_sync(&k->classic, &in, k->c->now_ms, &fx);
     take(k, &fx);
     if (!k->told[k->token].came)
-        return ERR_UNKNOWN_SERVER_ERROR;
+        return NO_ANSWER;
     if (k->told[k->token].err != ERR_NONE)
         return k->told[k->token].err;
     c->in_sync = false;
@@ -210,10 +213,10 @@ static enum error_code beat(struct migrate_kit *k, int i)
 /* Two classic members with three partitions each. */
 static void two_classic(struct migrate_kit *k)
 {
-    (void)join(k, 0);
-    (void)join(k, 1); /* starts a rebalance and waits */
+    assert_int_equal(join(k, 0), ERR_NONE);
+    assert_int_equal(join(k, 1), NO_ANSWER); /* starts a rebalance and waits */
     int second = k->token;
-    (void)join(k, 0); /* both are answered */
+    assert_int_equal(join(k, 0), ERR_NONE); /* both are answered */
     assert_int_equal(joined(k, 1, second), ERR_NONE);
     CHECK(k->classic.state == GROUP_COMPLETING_REBALANCE);
     struct buffer bytes[2] = {{0}, {0}};
@@ -277,7 +280,7 @@ static void rounds(struct migrate_kit *k)
                 assert_int_equal(join(k, i), ERR_NONE);
             }
             if (c->in_sync && sync(k, i, nullptr, 0) == ERR_REBALANCE_IN_PROGRESS)
-                (void)join(k, i);
+                assert_int_equal(join(k, i), ERR_NONE);
             ck_check(k->c);
         }
         ck_beat(k->c, 0);
@@ -324,8 +327,8 @@ TEST(the_last_consumer_member_leaves_a_classic_group_behind)
     assert_int_equal(k->classic.members_count, 2);
     assert_true(slice_equals_text(k->classic.protocol_name, "range"));
     assert_int_equal(beat(k, 0), ERR_REBALANCE_IN_PROGRESS);
-    (void)join(k, 0);
-    (void)join(k, 1);
+    assert_int_equal(join(k, 0), NO_ANSWER);
+    assert_int_equal(join(k, 1), ERR_NONE);
     assert_int_equal(k->classic.generation, epoch + 1);
     assert_int_equal(k->classic.members_count, 2);
     mk_free(k);
@@ -410,7 +413,7 @@ TEST(who_waits_in_a_rebalance_is_told_to_join_again)
     struct migrate_kit *k = mk_new();
     two_classic(k);
     /* The leader starts a rebalance, which waits for the second member. */
-    (void)join(k, 0);
+    assert_int_equal(join(k, 0), NO_ANSWER);
     assert_int_equal(k->classic.state, GROUP_PREPARING_REBALANCE);
     int waiting = k->token;
     assert_false(k->told[waiting].came);
@@ -506,7 +509,7 @@ TEST(a_classic_member_that_does_not_rejoin_or_sync_is_out)
         ck_pass(k->c, 6000);
         ck_beat(k->c, 0);
         if (i == 0)
-            (void)join(k, 1); /* this member does not sync */
+            assert_int_equal(join(k, 1), ERR_NONE); /* this member does not sync */
         if (i < 4)
             assert_int_equal(beat(k, 0), ERR_REBALANCE_IN_PROGRESS);
     }

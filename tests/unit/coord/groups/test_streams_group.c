@@ -2,6 +2,7 @@
 #include "streams_kit.h"
 
 #include "proto/base/rng.h"
+#include "tests/unit/invariants.h"
 
 constexpr int SEEDS = 60;
 constexpr int STEPS = 300;
@@ -272,8 +273,9 @@ static void step(struct streams_kit *k, struct rng *rng, int members)
         if (sk_send(k, i, m->epoch) != ERR_NONE)
             sk_forget(m);
     } else if (what < 85) {
-        (void)sk_send(k, i,
-                      m->instance != nullptr ? CONSUMER_EPOCH_LEAVE_STATIC : CONSUMER_EPOCH_LEAVE);
+        bool is_member = map_find(&k->g.members, slice_from_text(m->id)) != nullptr;
+        int32_t epoch = m->instance != nullptr ? CONSUMER_EPOCH_LEAVE_STATIC : CONSUMER_EPOCH_LEAVE;
+        assert_int_equal(sk_send(k, i, epoch), is_member ? ERR_NONE : ERR_UNKNOWN_MEMBER_ID);
     } else if (what < 89) {
         sk_failover(k);
     } else if (what < 91) {
@@ -314,4 +316,19 @@ TEST(no_task_runs_twice_whatever_is_lost_and_the_group_settles)
         expect_balanced(k, members, 2 * partitions, copies * partitions);
         sk_free(k);
     }
+}
+
+TEST(the_invariant_notices_an_active_task_with_two_owners)
+{
+    struct streams_kit *k = counting(2, 1, 0);
+    struct streams_group *g = &k->g;
+    ASSERT_BREAKS(streams_group_invariant(g, GROUP_FIELDS), g->stopper, SLICE("gone"));
+    sk_settle(k, 0, 2);
+    struct streams_member *m[2];
+    int count = 0;
+    MAP_FOR_EACH (entry, &g->members)
+        m[count++] = entry->value;
+    ASSERT_BREAKS(streams_group_invariant(g, GROUP_FIELDS), g->assignment_epoch, g->epoch + 1);
+    ASSERT_BREAKS(streams_group_invariant(g, GROUP_WITH_MEMBERS), m[0]->revoking, m[1]->assigned);
+    sk_free(k);
 }
