@@ -69,6 +69,9 @@ static const struct option TIER_VERIFY[] = {
     {0, "read", nullptr, "also download each object, and check its checksums"}, {0}};
 /* With a node's file these commands have --json of their own. A client's forms skip it. */
 static const struct option JSON[] = {{0, "json", nullptr, "print one JSON object per line"}, {0}};
+static const struct option UNREGISTER[] = {{0, "json", nullptr, "print one JSON object per line"},
+                                           {0, "yes", nullptr, "do not ask for confirmation"},
+                                           {0}};
 static const struct option DRAIN[] = {
     {0, "json", nullptr, "print one JSON object per line"},
     {0, "cancel", nullptr, "stop draining, and allow the id again"},
@@ -606,7 +609,7 @@ const struct cli_command COMMAND_TABLE[] = {
      run_cluster_drain, CONNECTED},
     {"cluster", "drain", "FILE.properties BROKER", 2, 2, DRAIN,
      "On any node: empties a broker, and unregisters it.", run_on_node, ON_NODE},
-    {"cluster", "unregister", "FILE.properties BROKER", 2, 2, JSON,
+    {"cluster", "unregister", "FILE.properties BROKER", 2, 2, UNREGISTER,
      "On any node: forgets a broker that holds up an upgrade.\n"
      "Nothing is moved. The broker may start again later.",
      run_on_node, ON_NODE},

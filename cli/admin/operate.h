@@ -25,3 +25,5 @@ int operate_restart_check(struct operating *o, int32_t node_id, bool waits);
 /* If this process ends early, the controller continues. A second call shows the progress again. */
 int operate_drain(struct operating *o, const char *broker, bool cancel);
 int operate_voters(struct operating *o, const char *count);
+/* Asks the user first. It refuses a broker that is up. */
+int operate_unregister(struct operating *o, const struct args *a, const char *broker);

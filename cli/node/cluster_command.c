@@ -83,19 +83,8 @@ static int on_drain(struct operating *o, const struct args *a)
 /* It must work while the node accepts no clients. */
 static int on_unregister(struct operating *o, const struct args *a)
 {
-    struct unregister_broker_request in;
-    struct unregister_broker_response out;
     o->connect = status_connect;
-    int status = word_number(a->words.items[1], INT32_MAX - 1, "broker id", &in.broker_id);
-    if (status == STATUS_DONE)
-        status = operate_ask(o, API_UNREGISTER_BROKER, &in, &out);
-    if (status != STATUS_DONE)
-        return status;
-    if (out.error_code != ERR_NONE)
-        return say_refused(out.error_code, out.error_message, "cannot unregister broker %d",
-                           in.broker_id);
-    operate_tell(o->cluster, true, "broker %d is unregistered\n", in.broker_id);
-    return STATUS_DONE;
+    return operate_unregister(o, a, a->words.items[1]);
 }
 
 static int on_voters(struct operating *o, const struct args *a)

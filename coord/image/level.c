@@ -32,16 +32,17 @@ bool level_is_below_floor(const struct image *img)
 void level_floor_explain(const struct image *img, struct buffer *out)
 {
     int older = 0;
-    buffer_printf(out, "The metadata has level %d, and this version serves from level %d on. ",
-                  level_of(img), LEVEL_FLOOR);
     FOR_EACH (b, img->brokers, img->brokers_count)
         if ((*b)->level < LEVEL_FLOOR)
-            buffer_printf(out, "%s%d", older++ == 0 ? "An older version last ran on broker " : ", ",
-                          (*b)->node_id);
-    buffer_printf(out,
-                  "%sThis upgrade cannot go node by node: stop all nodes, install this version on "
-                  "each, and start them. Until then you can go back to the old version.",
-                  older > 0 ? ". " : "");
+            buffer_printf(out, "%s%d", older++ == 0 ? "Waiting for broker " : ", ", (*b)->node_id);
+    if (older == 0)
+        buffer_printf(out, "Waiting for the nodes that only vote");
+    buffer_printf(
+        out,
+        " to start with this version. It serves from metadata level %d on, and the cluster "
+        "has level %d. So it cannot be upgraded node by node: stop all nodes, install this "
+        "version on each, and start them. Until all have started, you can go back.",
+        LEVEL_FLOOR, level_of(img));
     if (older > 0)
         buffer_printf(out,
                       " If a broker is gone for good: millrace cluster unregister FILE BROKER");

@@ -43,7 +43,8 @@ def test_an_upgrade_node_by_node_stops_and_harms_nothing(make_cluster, release):
         cluster.start_only(3)
         until(lambda: WAITS in cluster.log(3), what="the warning")
         assert ADVICE in cluster.log(3) and " started " not in cluster.log(3).split(WAITS)[-1]
-        await_report(cluster, 3, "An older version last ran on broker 1, 2.")
+        await_report(cluster, 3, "Waiting for broker 1, 2 to start")
+        assert "broker 1 is up" in command(cluster, "unregister", "1", "--yes", through=3).stderr
         assert cluster.active(1) == {1, 2}
         load.await_acks(time.monotonic())
 
@@ -68,20 +69,30 @@ def test_an_upgrade_node_by_node_stops_and_harms_nothing(make_cluster, release):
     check_history(load.acks, read_all(cluster.bootstrap(), topic, 6))
 
 
-@pytest.mark.parametrize("release", [OLDER[0], FIRST], ids=short)
-def test_brokers_that_are_gone_can_be_unregistered_and_may_return(make_cluster, release):
+@pytest.mark.parametrize("release, order", [(OLDER[0], (1, 2, 3)), (FIRST, (3, 2, 1))],
+                         ids=["stopped last", "stopped first"])
+def test_a_broker_that_is_gone_can_be_unregistered_and_may_return(make_cluster, release, order):
+    """The broker that stops last is the only one in sync."""
     cluster, check = filled(make_cluster, release)
-    for node in 3, 2, 1:
+    is_needed = order[-1] == 3
+    for node in order:
         cluster.stop(node)
-    for node in 1, 2:
-        cluster.start_only(node)
-    await_report(cluster, 1, "last ran on broker 3.")
-    assert "not currently registered" in command(cluster, "unregister", "7").stderr
-    assert command(cluster, "unregister", "3").stdout == "broker 3 is unregistered\n"
-    cluster.await_isr("orders", 2)
-    check()
+    cluster.start_only(1)
+    assert "no quorum yet" in command(cluster, "unregister", "3").stderr
+    cluster.start_only(2)
+    await_report(cluster, 1, "Waiting for broker 3 to start")
+    assert "not registered" in command(cluster, "unregister", "7").stderr
+    until(lambda: "broker 3   down" in command(cluster, "status").stdout)
+    asked = command(cluster, "unregister", "3")
+    assert asked.returncode != 0 and "add --yes" in asked.stderr
+    assert ("only broker 3 is known to have whole: 3." in asked.stderr) == is_needed
+    assert command(cluster, "unregister", "3", "--yes").stdout == "broker 3 is unregistered\n"
+    until(lambda: cluster.active(1) == {1, 2}, what="two brokers")
+    if not is_needed:
+        check()
     cluster.start(3)
     cluster.await_isr("orders", 3)
+    check()
 
 
 def test_an_upgrade_that_was_not_finished_goes_on_node_by_node(make_cluster):
@@ -95,6 +106,7 @@ def test_an_upgrade_that_was_not_finished_goes_on_node_by_node(make_cluster):
     cluster.start(3)
     cluster.await_isr("orders", 3)
     assert levels(cluster, 1) == (floor, floor)
+    assert "older releases cannot run any more" in cluster.log(3)
     assert_same_metadata(cluster)
     check()
 

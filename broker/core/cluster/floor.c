@@ -29,8 +29,15 @@ static void wait_tell(struct floor *f, const struct image *img, const char *vote
     buffer_deinit(&text);
 }
 
-/* The next image shows the result. If this node's image was old, the command is refused or changes
- * nothing. */
+static void raised(void *arg, enum error_code err, struct slice value)
+{
+    (void)arg, (void)value;
+    if (err == ERR_NONE)
+        LOG_INFO("the metadata's level is raised, so older releases cannot run any more",
+                 "level=%d oldest_release=" LEVEL_FLOOR_RELEASE, LEVEL_FLOOR);
+}
+
+/* If this node's image was old, the command is refused or changes nothing. */
 static void raise_submit(struct quorum *quorum)
 {
     char level[16];
@@ -38,7 +45,7 @@ static void raise_submit(struct quorum *quorum)
     struct command_config_op op = {SLICE(LEVEL_FEATURE), CONFIG_SET, slice_from_text(level)};
     struct alter_resource c = {
         .kind = RESOURCE_FEATURE, .name = FEATURES_RESOURCE, .ops = &op, .ops_count = 1};
-    quorum_submit(quorum, COMMAND(alter_resource, &c), RAISE_MS, nullptr, nullptr);
+    quorum_submit(quorum, COMMAND(alter_resource, &c), RAISE_MS, raised, nullptr);
 }
 
 static void voters_answered(void *arg)
