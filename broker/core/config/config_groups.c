@@ -88,10 +88,17 @@ bool config_group_default_fits(const struct config *c, enum config_key key, int6
 
 int config_check_groups(const struct config *c)
 {
-    FOR_EACH (b, BOUNDED, ARRAY_COUNT(BOUNDED))
-        if (!config_group_default_fits(c, b->key, config_number(c, b->key)))
-            return config_refuse(c, b->key,
-                                 "between the minimum and the maximum that other keys set");
+    FOR_EACH (b, BOUNDED, ARRAY_COUNT(BOUNDED)) {
+        int64_t value = config_number(c, b->key);
+        if (fits(c, b, value))
+            continue;
+        bool is_low = b->min != CONFIG_COUNT && value < config_number(c, b->min);
+        enum config_key limit = is_low ? b->min : b->max;
+        char right[128];
+        snprintf(right, sizeof(right), "at %s %lld, which %s sets", is_low ? "least" : "most",
+                 (long long)config_number(c, limit), config_name(limit));
+        return config_refuse(c, b->key, right);
+    }
     for (size_t i = 0; i < ARRAY_COUNT(BEATS); i++) {
         char right[64];
         snprintf(right, sizeof(right), "less than %s", config_name(BEATS[i][1]));
