@@ -52,7 +52,7 @@ struct schema_version {
     struct slice context;
     int32_t id;
     bool deleted;    /* softly */
-    int64_t time_ms; /* when it was registered; 0: before LEVEL_SCHEMA_DETAILS */
+    int64_t time_ms; /* when it was registered; 0: by a release before 0.4.0 */
 };
 
 /* Two tables have these, too: schema_references by id, and schema_referrers by subject. */
@@ -66,7 +66,7 @@ struct schema_reference {
 
 struct subject_settings {
     int8_t compatibility, normalize, mode;
-    int64_t policy, validate; /* from LEVEL_SCHEMA_DETAILS on; where all inherit, they stay 0 */
+    int64_t policy, validate; /* where all inherit, they stay 0 */
 };
 
 static inline bool subject_settings_equal(struct subject_settings a, struct subject_settings b)

@@ -430,8 +430,8 @@ struct delete_shares {
  * Transactions (txn.h). A command is decided on the committed state when it is applied, so the
  * answer does not depend on its sender.
  *
- * slot_epoch is the epoch of the transactional id's slot, as the sender knows it (from
- * LEVEL_TXN_SLOTS on, else 0). If a coordinator was replaced, its commands are refused with
+ * slot_epoch is the epoch of the transactional id's slot, as the sender knows it (0 in the logs
+ * of the first release). If a coordinator was replaced, its commands are refused with
  * ERR_NOT_COORDINATOR, even when they arrive late. The other errors are those of txn.h. An unknown
  * transactional id gets ERR_INVALID_PRODUCER_ID_MAPPING. The values of INIT, END, TIME_OUT and
  * COMPLETE are read with command_value_txn().

@@ -1,5 +1,4 @@
-/* Share-partitions: their beginning, reset and deletion. Below LEVEL_SHARE_GROUPS there are
- * none. */
+/* Share-partitions: their beginning, reset and deletion. */
 #include "coord/image/image_shares.h"
 #include "coord/image/level_history.h"
 #include "coord/image/topic_name.h"

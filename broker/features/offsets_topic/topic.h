@@ -5,7 +5,7 @@
 #include "coord/metadata/command.h"
 #include "proto/base/arena.h"
 
-/* Whether a new topic of this name would be filled. Below its level it would stay empty. */
+/* Whether a new topic of this name would be filled. */
 bool offsets_topic_is_meant(struct slice name);
 /* Marks the id of the new topic, and adds the settings that its creator has not chosen. */
 void offsets_topic_prepare(struct create_topic *c, struct arena *arena);
