@@ -10,7 +10,7 @@ constexpr int VERSION_LETTERS = 2;
 
 static int version_of(const struct image *img)
 {
-    return feature_level(img, feature_find(SLICE("share.version")));
+    return img != nullptr ? feature_level(img, feature_find(SLICE("share.version"))) : 0;
 }
 
 bool shares_enabled(const struct image *img)

@@ -14,7 +14,7 @@ constexpr int VERSION_TAGS = 1; /* the member knows the status for missing tags 
 
 bool streams_enabled(const struct image *img)
 {
-    return feature_level(img, feature_find(SLICE("streams.version"))) > 0;
+    return img != nullptr && feature_level(img, feature_find(SLICE("streams.version"))) > 0;
 }
 
 static struct consumer_event configure(struct streams_group *g, const struct kind_event *e)
