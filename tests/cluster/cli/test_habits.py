@@ -72,7 +72,9 @@ def test_each_foreign_option_names_ours(tmp_path):
             check(advice, command, tmp_path)
             for name in names.split(","):
                 done = run(f"{command} {name}")
-                assert done.returncode == 2 and f" {name}. {advice}. See" in done.stderr, command
+                status = 1 if command in ("backup", "restore") else 2  # on a node it is always 1
+                assert done.returncode == status, command
+                assert f" {name}. {advice}. See" in done.stderr, command
 
 
 def test_each_foreign_property_names_ours(tmp_path):

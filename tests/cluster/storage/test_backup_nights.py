@@ -412,7 +412,7 @@ def test_fewer_or_other_brokers_serve_at_once(make_cluster, tmp_path):
     assert "--brokers" in millrace("restore", lost, 2, url, status=1)
     assert "not one of" in millrace("restore", lost, 2, url, "--accept", "all", status=1)
     assert "Use --accept newer-records" in millrace("restore", lost, 2, url, "--accept-loss",
-                                                    status=2)
+                                                    status=1)
     millrace("restore", lost, 2, url, "--brokers", "2,3")
     for node in 2, 3:
         lost.start(node)
