@@ -274,8 +274,8 @@ def test_downloads_and_exports_are_produced_again_with_the_same_bytes(nodes):
 
 def test_settings_that_were_meant_for_other_software_stop_nothing(make_cluster, tmp_path):
     left = {"schema.registry.url": "mock://tests",
-            "schema.registry.ssl.truststore.location": f'"{tmp_path}/missing.jks"',
-            "schema.registry.ssl.key.password": "-----BEGIN"}
+            "schema.registry.ssl.truststore.location": f"{tmp_path}/missing.jks",
+            "schema.registry.ssl.key.password": "unused"}
     node = with_registry(make_cluster, 1, **left)
     (tmp_path / "client").write_text("".join(f"{key}={value}\n" for key, value in left.items()))
     at = "-F", tmp_path / "client", "-b", node.bootstrap()

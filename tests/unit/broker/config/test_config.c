@@ -94,6 +94,7 @@ CONFIG_TEST(odd_values_are_taken_only_if_kafka_takes_them)
         "num.replica.fetchers=",
         "log.local.retention.ms=",
         "group.share.max.size=5000",
+        "schema.registry.ssl.truststore.location=\"/a\"",
 
     };
     struct config *c = *state;
