@@ -20,7 +20,6 @@
 #include "proto/messages.h"
 
 constexpr int READ_BYTES = 256 << 10;
-constexpr int FIRST_OWN_KEY = 20000; /* requests from this key on are not Kafka's */
 constexpr int PROBE_MS = 3000;
 
 /* --- bytes --- */

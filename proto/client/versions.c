@@ -4,8 +4,6 @@
 #include "proto/api.h"
 #include "proto/level_floor.h"
 
-constexpr int OWN_API_KEY_MIN = 20000; /* of Millrace's own requests */
-
 int versions_feature(const struct api_versions_response *v, const char *feature)
 {
     FOR_EACH (f, v->supported_features, v->supported_features_count)
@@ -22,7 +20,7 @@ int versions_level(const struct api_versions_response *v)
 int16_t versions_choose(const struct api_versions_response *v, int16_t api_key, int16_t version_max)
 {
     const struct api_info *api = api_find(api_key);
-    if (api_key >= OWN_API_KEY_MIN) /* ApiVersions does not list them */
+    if (api_key >= FIRST_OWN_KEY) /* ApiVersions does not list them */
         return versions_level(v) >= LEVEL_FLOOR ? 0 : -1;
     FOR_EACH (it, v->api_keys, v->api_keys_count) {
         int16_t version = MIN(MIN(it->max_version, api->version_max), version_max);

@@ -3,6 +3,8 @@
 
 #include "proto/messages.h"
 
+constexpr int FIRST_OWN_KEY = 20000; /* requests from this key on are not Kafka's */
+
 /* The highest version of a feature that the broker knows; 0: it does not know the feature. */
 int versions_feature(const struct api_versions_response *v, const char *feature);
 /* The highest metadata level that the broker knows; 0: it is not Millrace. */
