@@ -119,8 +119,6 @@ enum balance_state { BALANCE_GOES_ON, BALANCE_LEFT_OUT, BALANCE_EVEN };
 void balance_marks_find(const struct image *img, enum balance_state state,
                         struct balance_marks *out);
 
-/* True when a partition could be in more racks. */
-bool balance_lacks_racks(const struct image *img);
 /* The first active broker that has to be filled, or -1. */
 int32_t balance_wanted(const struct image *img);
 /* The first active broker that has its share except for partitions that were stuck, or -1. */

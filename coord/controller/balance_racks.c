@@ -12,18 +12,6 @@ static bool lacks_racks(const struct spread_brokers *brokers, const struct image
            spread_of(brokers, p->replicas, p->replicas_count) == SPREAD_LACKS_RACKS;
 }
 
-bool balance_lacks_racks(const struct image *img)
-{
-    struct spread_brokers brokers = {0};
-    bool lacks = false;
-    placement_brokers(img, &brokers);
-    FOR_EACH (topic, img->topics, img->topics_count)
-        FOR_EACH (p, (*topic)->partitions, (*topic)->partitions_count)
-            lacks = lacks || lacks_racks(&brokers, p);
-    vec_deinit(&brokers.list);
-    return lacks;
-}
-
 static bool gains_rack(const struct spread_brokers *brokers, const struct image_partition *p,
                        int position, int32_t to)
 {

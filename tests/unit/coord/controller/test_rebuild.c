@@ -3,6 +3,7 @@
 
 #include "coord/image/demotion.h"
 #include "coord/image/level.h"
+#include "coord/metadata/placement.h"
 
 constexpr int LOST_MS = 1800000;
 
@@ -34,6 +35,21 @@ static struct world *world_new(const char *racks, int64_t rebuild_after_ms)
                                                        .rebuild_after_ms = rebuild_after_ms});
     controller_activate(w->c, kit_image(&w->k), w->now_ms);
     return w;
+}
+
+/* True when a partition at rest could be in more racks. */
+static bool lacks_racks(const struct image *img)
+{
+    struct spread_brokers brokers = {0};
+    bool lacks = false;
+    placement_brokers(img, &brokers);
+    FOR_EACH (topic, img->topics, img->topics_count)
+        FOR_EACH (p, (*topic)->partitions, (*topic)->partitions_count)
+            lacks = lacks ||
+                    (p->removing_count == 0 &&
+                     spread_of(&brokers, p->replicas, p->replicas_count) == SPREAD_LACKS_RACKS);
+    vec_deinit(&brokers.list);
+    return lacks;
 }
 
 static int world_free(void **state)
@@ -189,18 +205,18 @@ KIT_TEST(copies_come_before_racks_and_racks_before_shares)
     assert_int_equal(KIT_UNFENCE(&w->k, 1), ERR_NONE);
     pass(w, 20000);
     assert_int_equal(held(w, 1), 24);
-    assert_false(balance_lacks_racks(kit_image(&w->k)));
+    assert_false(lacks_racks(kit_image(&w->k)));
     assert_int_equal(pass(w, LOST_MS), 0);
 }
 
 /* Broker 1 returns to a new controller, which has seen nothing of what happened. */
 static void rack_returns(struct world *w)
 {
-    assert_true(balance_lacks_racks(kit_image(&w->k)));
+    assert_true(lacks_racks(kit_image(&w->k)));
     assert_int_equal(KIT_UNFENCE(&w->k, 1), ERR_NONE);
     controller_activate(w->c, kit_image(&w->k), w->now_ms);
     pass(w, 20000);
-    assert_false(balance_lacks_racks(kit_image(&w->k)));
+    assert_false(lacks_racks(kit_image(&w->k)));
     assert_int_equal(pass(w, LOST_MS), 0);
 }
 
@@ -256,7 +272,7 @@ KIT_TEST(partition_that_was_rebuilt_beside_a_demoted_rack_gets_it_later)
     assert_int_equal(KIT_RUN(&w->k, demote_broker, &c), ERR_NONE);
     assert_int_equal(KIT_FENCE(&w->k, 2), ERR_NONE);
     pass(w, LOST_MS + 20000);
-    assert_true(balance_lacks_racks(kit_image(&w->k)));
+    assert_true(lacks_racks(kit_image(&w->k)));
     c.demotion.kind = DEMOTION_NONE;
     assert_int_equal(KIT_RUN(&w->k, demote_broker, &c), ERR_NONE);
     pass(w, 20000);
@@ -356,6 +372,6 @@ KIT_TEST(replicas_that_an_operator_put_into_one_rack_stay)
     struct world *w = *state = world_new("aabb", LOST_MS);
     tick(w);
     assert_int_equal(kit_topic_on(&w->k, "a", "1", (int32_t[]){1, 2}, 2), ERR_NONE);
-    assert_true(balance_lacks_racks(kit_image(&w->k)));
+    assert_true(lacks_racks(kit_image(&w->k)));
     assert_int_equal(pass(w, LOST_MS), 0);
 }
