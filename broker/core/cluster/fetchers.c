@@ -378,11 +378,11 @@ static void news_run(void *arg)
     const struct image_broker *leader =
         news.img ? image_find_broker(news.img, p->node_id) : nullptr;
     if (!p->stopped) {
-        if (leader != nullptr)
+        if (leader != nullptr) {
             peers_connect(p->fetchers->parts.peers, p->thread, leader, "millrace-fetcher",
                           &p->client);
-        if (leader != nullptr)
             fetcher_stream(p->fetcher);
+        }
         FOR_EACH (note, news.notes.items, news.notes.count) {
             note->tell(p->fetcher, &note->key);
             if (note->tell == fetcher_leave) /* perhaps nothing is fetched any more */
