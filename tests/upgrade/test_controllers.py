@@ -69,8 +69,10 @@ def test_the_floor_is_not_reached_beside_an_older_controller(nodes):
     for node in *VOTERS, BROKER:
         nodes.start(node, server(OLDER[0]))
     until(lambda: " started " in nodes.log(BROKER), what="the old broker")
-    for node in 1, 2, BROKER:
+    for node in 1, 2:
         nodes.start(node, BINARY)
+    until(lambda: "not serving until" in nodes.log(1), what="a warning of the old broker")
+    nodes.start(BROKER, BINARY)
     for node in 1, BROKER:
         until(lambda node=node: "Node 3 knows the levels only up to" in nodes.log(node))
         assert " started " not in nodes.log(node)

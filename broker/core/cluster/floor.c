@@ -6,6 +6,7 @@
 #include "coord/image/image_resources.h"
 #include "coord/image/level.h"
 #include "proto/base/clock.h"
+#include "proto/base/crc32c.h"
 #include "proto/base/logging.h"
 
 constexpr int TURN_MS = 250; /* a longer time delays the start; a shorter one repeats the command */
@@ -19,13 +20,19 @@ constexpr int REMIND_MS = 60000;
 static void wait_tell(struct floor *f, const struct image *img, const char *voters)
 {
     int64_t now_ms = clock_monotonic_ms();
-    if (now_ms - f->since_ms < PATIENCE_MS || (f->told_ms != 0 && now_ms - f->told_ms < REMIND_MS))
+    if (now_ms - f->quiet_since_ms < PATIENCE_MS)
         return;
-    f->told_ms = now_ms;
     struct buffer text = {0};
     level_floor_explain(img, &text);
-    LOG_WARN("not serving until all nodes have this version", "reason=\"" SLICE_FMT "%s%s\"",
-             SLICE_ARG(buffer_slice(&text)), voters[0] != '\0' ? " " : "", voters);
+    if (voters[0] != '\0')
+        buffer_printf(&text, " %s", voters);
+    uint32_t reason = crc32c(0, text.data, text.size);
+    if (reason != f->told_reason || now_ms - f->quiet_since_ms >= REMIND_MS) {
+        LOG_WARN("not serving until all nodes have this version", "reason=\"" SLICE_FMT "\"",
+                 SLICE_ARG(buffer_slice(&text)));
+        f->quiet_since_ms = now_ms;
+        f->told_reason = reason;
+    }
     buffer_deinit(&text);
 }
 
@@ -76,7 +83,8 @@ void floor_turn(struct floor *f, const struct link_parts *parts)
     if (img != nullptr && level_is_below_floor(img)) {
         f->parts = parts;
         f->next_ms = now_ms + TURN_MS;
-        f->since_ms = f->since_ms != 0 ? f->since_ms : now_ms;
+        if (f->quiet_since_ms == 0)
+            f->quiet_since_ms = now_ms;
         if (brokers_know_floor(img)) {
             f->img = image_ref(img);
             f->survey = (struct level_survey){

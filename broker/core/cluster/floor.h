@@ -11,9 +11,9 @@ struct floor {
     const struct link_parts *parts;
     struct image *img; /* not NULL while a survey is under way */
     struct level_survey survey;
-    int64_t next_ms;  /* of the next turn */
-    int64_t since_ms; /* when the cluster was first seen below the floor; 0: not yet */
-    int64_t told_ms;
+    int64_t next_ms;        /* of the next turn */
+    int64_t quiet_since_ms; /* the last warning, or the first turn below the floor; 0: none yet */
+    uint32_t told_reason;   /* the checksum of that warning's reason */
 };
 
 /* Call it often, on parts->thread. */
