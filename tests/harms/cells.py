@@ -140,7 +140,9 @@ def harmed(harm, victim, new_rig):
         rig.wanted_down.add(cell.node)
 
     def roles():
-        return min((cell.roles(node, harm.follows) for node in blamed), key=len)
+        # Lost packets may first look like a closed port, and such a broker may follow (demotion.h).
+        follows = harm.follows or (harm.by_chance and rig.logged(f"{DEMOTED} .*kind=unreached"))
+        return min((cell.roles(node, follows) for node in blamed), key=len)
     begin_s = time.monotonic()
     with harm.on(rig, cell.node):
         say("the harm has begun")
