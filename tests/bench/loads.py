@@ -69,11 +69,12 @@ class Meter:
     def used(self) -> tuple[float, int]:
         return cpu_seconds(self.pids), sum(proc_numbers(self.pids, "io", "write_bytes"))
 
-    def figures(self, records: float, seconds: float) -> Figures:
+    def figures(self, records: float, seconds: float, each: int = RECORD_BYTES) -> Figures:
         """`written` is the bytes that a server wrote to its disk for a byte of a record."""
         cpu_s, written = self.used()
-        size = max(records, 1) * RECORD_BYTES
-        return {"MB/s": size / 1e6 / seconds, "MiB": max(resident_mib(self.pids)),
+        size = max(records, 1) * each
+        return {"MB/s": size / 1e6 / seconds, "a second": records / seconds,
+                "MiB": max(resident_mib(self.pids)),
                 "CPU": (cpu_s - self.cpu_s) / max(records, 1) * 1e6,
                 "written": (written - self.written) / size / len(self.pids)}
 

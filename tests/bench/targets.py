@@ -51,7 +51,7 @@ def build(name, *sources):
     if not program.exists() or program.stat().st_mtime < max(
             (ROOT / each).stat().st_mtime for each in (source, *sources)):
         subprocess.run([ROOT / "deploy/install", "librdkafka-dev"], stdout=sys.stderr, check=True)
-        subprocess.run(["cc", "-O2", "-std=gnu23", "-Wall", "-Wextra", "-I", str(ROOT),
+        subprocess.run(["cc", "-O2", "-std=gnu23", "-D_GNU_SOURCE", "-Wall", "-Wextra", f"-I{ROOT}",
                         "-o", str(program), str(source), *(str(ROOT / s) for s in sources),
                         "-lrdkafka", "-pthread"], check=True)
     return program

@@ -1,4 +1,4 @@
-// The load of many producers on many partitions, with franz-go. Records have 1 KiB, go to a random
+// The load of many producers on many partitions, with franz-go. Records go to a random
 // partition, and are acknowledged by all replicas. One consumer reads them as they come.
 //
 // It creates the topic, warms up, and prints three lines:
@@ -25,6 +25,7 @@ import (
 	"os"
 	"runtime/debug"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -43,6 +44,8 @@ var (
 	setting    = flag.String("setting", "", "KEY=VALUE for the topic")
 	partitions = flag.Int("partitions", 100, "of the topic")
 	replicas   = flag.Int("replicas", 3, "of each partition")
+	size       = flag.Int("size", 1024, "bytes of a value")
+	keys       = flag.Bool("keys", false, "records have keys")
 	producers  = flag.Int("producers", 4, "clients, each with its own connections")
 	rate       = flag.Int("rate", 0, "records a second; 0: as many as possible")
 	warmUp     = flag.Duration("warm-up", time.Second, "of load that is not measured")
@@ -53,7 +56,7 @@ var (
 	trace      = flag.Bool("trace", false, "print the time of each record; needs a rate")
 
 	forever = context.Background()
-	value   = make([]byte, 1024)
+	value   []byte
 )
 
 func must(err error) {
@@ -142,6 +145,9 @@ func (m *measurement) send(c *kgo.Client, due time.Time) {
 		m.open.Add(1)
 	}
 	record := &kgo.Record{Value: value, Partition: rand.Int32N(int32(*partitions)), Timestamp: due}
+	if *keys {
+		record.Key = strconv.AppendUint(nil, rand.Uint64(), 16)
+	}
 	c.Produce(forever, record, func(_ *kgo.Record, err error) {
 		must(err)
 		m.acknowledged.Add(1)
@@ -219,6 +225,7 @@ func follow(clients []*kgo.Client) {
 func main() {
 	flag.Parse()
 	debug.SetGCPercent(400)
+	value = make([]byte, *size)
 	rand.NewChaCha8([32]byte{}).Read(value)
 	if *read > 0 {
 		consume(*read)
