@@ -3,7 +3,7 @@
 
 #include <errno.h>
 
-constexpr size_t ROOM_MIN = 4096;
+constexpr size_t ROOM_MIN = 64 << 10; /* LZ4 then needs no buffer of its own for a block */
 
 static const char *const names[] = {"uncompressed", "gzip", "snappy", "lz4", "zstd"};
 

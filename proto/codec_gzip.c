@@ -1,9 +1,11 @@
-/* gzip with zlib: one or more members, one after the other. */
+/* gzip with zlib: one or more members, one after the other. libdeflate would be twice as fast. But
+ * it accepts streams that zlib refuses, and one such batch stops every client that uses zlib. */
 #include <errno.h>
 #include <limits.h>
 #include <zlib.h>
 
 #include "proto/codec.h"
+#include "proto/codec_contexts.h"
 
 constexpr int GZIP_WINDOW = 15 + 16; /* 32 KiB, with gzip's header instead of zlib's */
 
@@ -37,12 +39,12 @@ int gzip_decompress(struct slice in, struct codec_output *out)
 {
     if (in.size > UINT_MAX)
         return -EBADMSG;
-    z_stream z = {.next_in = (Bytef *)in.data, .avail_in = (uInt)in.size};
-    if (inflateInit2(&z, GZIP_WINDOW) != Z_OK)
+    z_stream *z = &codec_contexts()->gzip;
+    if ((z->state != nullptr ? inflateReset(z) : inflateInit2(z, GZIP_WINDOW)) != Z_OK)
         return -ENOMEM;
-    int err = inflate_members(&z, out);
-    inflateEnd(&z);
-    return err;
+    z->next_in = (Bytef *)in.data;
+    z->avail_in = (uInt)in.size;
+    return inflate_members(z, out);
 }
 
 int gzip_compress(int level, struct slice in, struct buffer *out)

@@ -7,6 +7,7 @@
 #include <lz4frame.h>
 
 #include "proto/codec.h"
+#include "proto/codec_contexts.h"
 
 constexpr unsigned FLG_POSITION = 4u;
 constexpr unsigned FLG_INDEPENDENT = 0x20u;
@@ -17,6 +18,7 @@ constexpr unsigned HEADER_SIZE = 7u; /* without the content size */
 constexpr unsigned BLOCK_SIZE_MASK =
     0x7fffffffu; /* the highest bit says that a block is not compressed */
 constexpr int LEVEL_MAX = 12;
+constexpr size_t KEPT_BYTES_MAX = 1 << 20; /* of the output */
 
 static int decompress_frame(LZ4F_dctx *ctx, struct slice in, struct codec_output *to)
 {
@@ -43,11 +45,16 @@ int lz4_decompress(struct slice in, struct codec_output *out)
     if (in.size <= FLG_POSITION || !(in.data[FLG_POSITION] & FLG_INDEPENDENT))
         return -EBADMSG;
 
-    LZ4F_dctx *ctx;
-    if (LZ4F_isError(LZ4F_createDecompressionContext(&ctx, LZ4F_VERSION)))
+    struct codec_contexts *kept = codec_contexts();
+    if (kept->lz4 == nullptr &&
+        LZ4F_isError(LZ4F_createDecompressionContext(&kept->lz4, LZ4F_VERSION)))
         return -ENOMEM;
-    int err = decompress_frame(ctx, in, out);
-    LZ4F_freeDecompressionContext(ctx);
+    int err = decompress_frame(kept->lz4, in, out);
+    /* A reset does not forget all of a broken frame, and large blocks leave large buffers. */
+    if (err != 0 || out->bytes->size - out->start > KEPT_BYTES_MAX) {
+        LZ4F_freeDecompressionContext(kept->lz4);
+        kept->lz4 = nullptr;
+    }
     return err;
 }
 

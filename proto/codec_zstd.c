@@ -3,9 +3,12 @@
 #include <zstd.h>
 
 #include "proto/codec.h"
+#include "proto/codec_contexts.h"
 
 constexpr int WINDOW_LOG_MAX =
     27; /* levels 20 to 22 use it; memory is taken only as it is filled */
+/* A context with the window of Java's default level is the thread's own, and nobody pays for it. */
+constexpr size_t KEPT_BYTES_MAX = 3 << 20;
 
 static int decompress_frames(ZSTD_DCtx *ctx, struct slice from, struct codec_output *out)
 {
@@ -25,7 +28,8 @@ static int decompress_frames(ZSTD_DCtx *ctx, struct slice from, struct codec_out
         if (ZSTD_isError(ret))
             return -EBADMSG;
         out->bytes->size += to.pos;
-        out->window_bytes = MAX(out->window_bytes, ZSTD_sizeof_DCtx(ctx));
+        if (ZSTD_sizeof_DCtx(ctx) > KEPT_BYTES_MAX)
+            out->window_bytes = MAX(out->window_bytes, ZSTD_sizeof_DCtx(ctx));
         if (ret == 0 && in.pos == in.size)
             return 0;
         if (ret != 0 && to.pos == 0 && in.pos == taken)
@@ -37,13 +41,15 @@ int zstd_decompress(struct slice in, struct codec_output *out)
 {
     if (in.size == 0)
         return -EBADMSG;
-    ZSTD_DCtx *ctx = ZSTD_createDCtx();
-    if (ctx == nullptr)
+    struct codec_contexts *kept = codec_contexts();
+    if (kept->zstd == nullptr && (kept->zstd = ZSTD_createDCtx()) == nullptr)
         return -ENOMEM;
-    size_t ret = ZSTD_DCtx_setParameter(ctx, ZSTD_d_windowLogMax, WINDOW_LOG_MAX);
-    CHECK(!ZSTD_isError(ret));
-    int err = decompress_frames(ctx, in, out);
-    ZSTD_freeDCtx(ctx);
+    CHECK(!ZSTD_isError(ZSTD_DCtx_setParameter(kept->zstd, ZSTD_d_windowLogMax, WINDOW_LOG_MAX)));
+    int err = decompress_frames(kept->zstd, in, out);
+    if (err != 0 || ZSTD_sizeof_DCtx(kept->zstd) > KEPT_BYTES_MAX) {
+        ZSTD_freeDCtx(kept->zstd);
+        kept->zstd = nullptr;
+    }
     return err;
 }
 

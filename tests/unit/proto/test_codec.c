@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "proto/base/rng.h"
+#include "proto/base/vec.h"
 #include "proto/codec.h"
 #include "tests/unit/unit.h"
 
@@ -217,6 +218,32 @@ TEST(an_lz4_frame_that_java_cannot_read_is_still_decompressed)
     assert_false(codec_java_reads(CODEC_LZ4, in));
     assert_true(codec_java_reads(CODEC_LZ4, foreign[2].bytes));
     buffer_deinit(&out);
+}
+
+/* Some libraries take the length symbol 286 for 285. Clients stop at such a batch. */
+TEST(a_gzip_symbol_that_deflate_does_not_have_is_refused)
+{
+    struct buffer out = {0};
+    struct slice with_285 =
+        SLICE("\x1f\x8b\x08\x00\x00\x00\x00\x00\x00\xff\x9b\xc2\xc2\xc0\xc0\xc0\xd8\xc6\x92\x38"
+              "\x0a\x18\x00\x42\xa1\xa3\x9f\x0c\x01\x00\x00");
+    struct slice with_286 =
+        SLICE("\x1f\x8b\x08\x00\x00\x00\x00\x00\x00\xff\x9b\xc2\xc2\xc0\xc0\xc0\xd8\xc6\x92\x38"
+              "\x06\x18\x00\x42\xa1\xa3\x9f\x0c\x01\x00\x00");
+    assert_int_equal(codec_decompress(CODEC_GZIP, with_285, &out, MB), 0);
+    assert_int_equal(codec_decompress(CODEC_GZIP, with_286, &out, MB), -EBADMSG);
+    buffer_deinit(&out);
+}
+
+TEST(a_broken_stream_leaves_nothing_for_the_next_one)
+{
+    FOR_EACH (good, foreign, ARRAY_COUNT(foreign))
+        for (size_t size = 0; size < good->bytes.size; size++) {
+            struct buffer out = {0};
+            (void)!codec_decompress(good->codec, slice_of(good->bytes.data, size), &out, MB);
+            assert_int_equal(codec_decompress(good->codec, good->bytes, &out, MB), 0);
+            buffer_deinit(&out);
+        }
 }
 
 TEST(streams_in_a_row_are_one_stream)
