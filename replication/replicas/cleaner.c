@@ -1,5 +1,6 @@
 /* The thread for cleanup.policy=compact. In each round, every log that is due gets one turn, the
- * dirtiest first. So a log that fails keeps no other one waiting. */
+ * dirtiest first. So a log that fails keeps no other one waiting. The next round needs only one
+ * free thread. */
 #include "replication/replicas/cleaner.h"
 
 #include <errno.h>
@@ -21,15 +22,29 @@
 constexpr double MAP_LOAD = 0.9; /* log.cleaner.io.buffer.load.factor */
 constexpr int HUNG_MS = 10000;
 constexpr int LOOK_MS = 1000;
+constexpr int MAP_BYTES_MIN = 1 << 20; /* of a thread */
+constexpr int RUNNING = 1;             /* as the result of a job */
+
+/* One turn, on a thread of the log's folder. */
+struct job {
+    struct cleaner *cleaner;
+    struct log_dir *dir;
+    struct replica *replica; /* with a reference */
+    int64_t now_ms;
+    struct replica_key key;
+    bool hangs;        /* its disk does, so it counts as no thread; only for the cleaner's thread */
+    atomic_int result; /* as compact_replica() */
+};
 
 struct cleaner {
-    struct replicas *replicas;                                   /* constant */
-    int64_t replica_wait_ms;                                     /* constant */
-    _Atomic int64_t backoff_ms, map_bytes_max, bytes_per_second; /* struct cleaner_options */
+    struct replicas *replicas;                             /* constant */
+    int64_t replica_wait_ms;                               /* constant */
+    _Atomic int64_t backoff_ms, threads, bytes_per_second; /* struct cleaner_options */
+    _Atomic int64_t job_map_bytes, job_bytes_per_second;
     pthread_t thread;
     struct rest rest;
-    struct rest working; /* is cut when a compaction has ended */
-    atomic_int result;   /* of the last one */
+    struct rest working;    /* is cut when a job has ended, and by other options */
+    VEC(struct job *) jobs; /* only for its thread */
     _Atomic bool stopping;
 };
 
@@ -74,6 +89,8 @@ struct round {
     const struct cleaner *cleaner;
     int64_t now_ms; /* time of age_clock.h, which decides the age of tombstones */
     VEC(struct turn) turns;
+    size_t taken;   /* so many of them have begun */
+    bool compacted; /* any log */
 };
 
 ORDER_BY(dirtiest_first, struct turn, clean_permille)
@@ -86,10 +103,18 @@ static double dirty_ratio(struct replica *r, int64_t now_ms) HOLDS(r->lock)
                           : -1;
 }
 
+static bool dir_hangs(const struct cleaner *cleaner, const struct log_dir *dir)
+{
+    FOR_EACH (job, cleaner->jobs.items, cleaner->jobs.count)
+        if ((*job)->hangs && (*job)->dir == dir)
+            return true;
+    return false;
+}
+
 static void consider(void *arg, struct replica *r)
 {
     struct round *round = arg;
-    if (replica_log_dir(ENTRY(r))->compacts)
+    if (dir_hangs(round->cleaner, replica_log_dir(ENTRY(r))))
         return;
     mutex_lock(&r->lock);
     (void)may_purge(round->cleaner, r); /* it notes since when a replica is down */
@@ -145,9 +170,9 @@ static void finish(struct work *work, int err, int64_t started_ms)
 static int compact_replica(struct cleaner *cleaner, struct replica *r, int64_t now_ms)
 {
     struct work work = {.cleaner = cleaner, .replica = r};
-    struct compact_options options = {.map_bytes_max = (size_t)atomic_load(&cleaner->map_bytes_max),
+    struct compact_options options = {.map_bytes_max = (size_t)atomic_load(&cleaner->job_map_bytes),
                                       .map_load_max = MAP_LOAD,
-                                      .bytes_per_second = &cleaner->bytes_per_second,
+                                      .bytes_per_second = &cleaner->job_bytes_per_second,
                                       .stop = must_stop,
                                       .arg = &work};
     int64_t started_ms = clock_monotonic_ms();
@@ -172,53 +197,96 @@ static int compact_replica(struct cleaner *cleaner, struct replica *r, int64_t n
     return err;
 }
 
-struct job {
-    struct cleaner *cleaner;
-    struct log_dir *dir;
-    struct replica *replica; /* with a reference */
-    int64_t now_ms;
-};
-
 static void job_run(void *arg)
 {
     struct job *job = arg;
+    struct cleaner *cleaner = job->cleaner;
     disk_background_begin();
-    job->cleaner->result = compact_replica(job->cleaner, job->replica, job->now_ms);
+    int result = compact_replica(cleaner, job->replica, job->now_ms);
     disk_background_end();
     replica_unref(job->replica);
-    job->dir->compacts = false;
-    rest_cut(&job->cleaner->working);
-    free(job);
+    job->result = result; /* it may be freed from now on */
+    rest_cut(&cleaner->working);
 }
 
-/* Takes over the reference. Returns as compact_replica(); -ECANCELED if the disk hangs. */
-static int job_await(struct cleaner *cleaner, struct replica *r, int64_t now_ms)
+static void rate_share(struct cleaner *cleaner, int64_t jobs)
 {
-    struct log_dir *dir = replica_log_dir(ENTRY(r));
-    struct job *job = mem_alloc(sizeof(*job));
-    *job = (struct job){cleaner, dir, r, now_ms};
-    dir->compacts = true;
-    work_queue_add(dir->cleaner, job_run, job);
-    while (dir->compacts && meter_read(&dir->disk.meter, clock_monotonic_us()).stalled_ms < HUNG_MS)
+    int64_t all = cleaner->bytes_per_second;
+    cleaner->job_bytes_per_second = all > 0 ? MAX(all / MAX(jobs, 1), 1) : 0;
+}
+
+static bool has_job(const struct cleaner *cleaner, struct replica_key key)
+{
+    FOR_EACH (job, cleaner->jobs.items, cleaner->jobs.count)
+        if (slice_equal(MAP_KEY((*job)->key), MAP_KEY(key)))
+            return true;
+    return false;
+}
+
+/* It is among the last turns that have begun, unless the job is from an earlier round. */
+static void result_note(struct round *round, struct replica_key key, int result)
+{
+    size_t count = round->turns.count;
+    round->compacted |= result == 0;
+    for (size_t i = 0; i < count && result != -ECANCELED; i++) {
+        struct turn *turn = &round->turns.items[(round->taken + count - 1 - i) % count];
+        if (slice_equal(MAP_KEY(turn->key), MAP_KEY(key))) {
+            *turn = (struct turn){key, .error = result, .failed_ms = clock_monotonic_ms()};
+            return;
+        }
+    }
+}
+
+/* Frees the jobs that have ended. Returns how many threads the others take. */
+static int64_t jobs_collect(struct cleaner *cleaner, struct round *round)
+{
+    int64_t running = 0;
+    for (size_t i = cleaner->jobs.count; i-- > 0;) {
+        struct job *job = cleaner->jobs.items[i];
+        int result = job->result;
+        if (result == RUNNING) {
+            job->hangs |=
+                meter_read(&job->dir->disk.meter, clock_monotonic_us()).stalled_ms >= HUNG_MS;
+            running += !job->hangs;
+            continue;
+        }
+        result_note(round, job->key, result);
+        vec_remove(&cleaner->jobs, i);
+        free(job);
+    }
+    rate_share(cleaner, running);
+    return running;
+}
+
+/* Waits until a thread is free. Returns how many are not. */
+static int64_t thread_await(struct cleaner *cleaner, struct round *round)
+{
+    int64_t running;
+    while ((running = jobs_collect(cleaner, round)) >= cleaner->threads)
         (void)rest_for(&cleaner->working, LOOK_MS);
-    return dir->compacts ? -ECANCELED : cleaner->result;
+    return running;
 }
 
-/* Returns whether the log was compacted. One that has failed waits for the backoff. */
-static bool turn_take(struct cleaner *cleaner, struct turn *turn)
+/* One that has failed waits for the backoff. */
+static void turn_take(struct cleaner *cleaner, struct round *round)
 {
-    if (turn->error != 0 && clock_monotonic_ms() - turn->failed_ms < cleaner->backoff_ms)
-        return false;
+    int64_t running = thread_await(cleaner, round);
+    const struct turn *turn = &round->turns.items[round->taken++];
+    if (has_job(cleaner, turn->key) ||
+        (turn->error != 0 && clock_monotonic_ms() - turn->failed_ms < cleaner->backoff_ms))
+        return;
     struct age age = replicas_age(cleaner->replicas);
     struct replica *r = replicas_find(cleaner->replicas, turn->key.topic_id, turn->key.index);
-    if (r == nullptr || !age.expires || replica_log_dir(ENTRY(r))->compacts || cleaner->stopping) {
+    struct log_dir *dir = r != nullptr ? replica_log_dir(ENTRY(r)) : nullptr;
+    if (r == nullptr || !age.expires || dir_hangs(cleaner, dir) || cleaner->stopping) {
         replica_unref(r);
-        return false;
+        return;
     }
-    int err = job_await(cleaner, r, age.ms);
-    if (err != -ECANCELED)
-        *turn = (struct turn){turn->key, .error = err, .failed_ms = clock_monotonic_ms()};
-    return err == 0;
+    struct job *job = mem_alloc(sizeof(*job));
+    *job = (struct job){cleaner, dir, r, age.ms, turn->key, .result = RUNNING};
+    vec_push(&cleaner->jobs, job);
+    rate_share(cleaner, running + 1);
+    work_queue_add(dir->cleaner, job_run, job);
 }
 
 static void failures_inherit(struct round *round, const struct round *before)
@@ -270,24 +338,39 @@ static void failures_tell(const struct round *round, const struct log_dir *dir)
     buffer_deinit(&text);
 }
 
-/* Replaces `last` with the next round. Returns whether any log was compacted. */
-static bool round_run(struct cleaner *cleaner, struct round *last)
+/* Replaces `last` with the next round. */
+static void round_run(struct cleaner *cleaner, struct round *last)
 {
     struct replicas *rs = cleaner->replicas;
     struct age age = replicas_age(rs);
     struct round round = {.cleaner = cleaner, .now_ms = age.ms};
-    bool any = false;
+    (void)jobs_collect(cleaner, last);
     if (age.expires)
         replicas_each(rs, consider, &round);
     vec_sort(&round.turns, dirtiest_first);
     failures_inherit(&round, last);
-    FOR_EACH (turn, round.turns.items, round.turns.count)
-        any = turn_take(cleaner, turn) || any;
+    while (round.taken < round.turns.count)
+        turn_take(cleaner, &round);
+    (void)thread_await(cleaner, &round);
     FOR_EACH (dir, rs->dirs, rs->dirs_count)
         failures_tell(&round, dir);
     vec_deinit(&last->turns);
     *last = round;
-    return any;
+}
+
+/* The next round begins at once if a log was compacted, also by a job that is still running. */
+static void backoff_await(struct cleaner *cleaner, struct round *last)
+{
+    int64_t began_ms = clock_monotonic_ms();
+    while (!last->compacted && !cleaner->stopping) {
+        int64_t left_ms = cleaner->backoff_ms - (clock_monotonic_ms() - began_ms);
+        if (left_ms <= 0 || cleaner->jobs.count == 0) {
+            (void)rest_for(&cleaner->rest, MAX(left_ms, 0));
+            return;
+        }
+        (void)rest_for(&cleaner->working, left_ms);
+        (void)jobs_collect(cleaner, last);
+    }
 }
 
 static void cleaner_run(void *arg)
@@ -295,16 +378,20 @@ static void cleaner_run(void *arg)
     struct cleaner *cleaner = arg;
     struct round last = {0};
     bool stop = rest_for(&cleaner->rest, atomic_load(&cleaner->backoff_ms));
-    while (!stop)
-        stop = round_run(cleaner, &last)
-                   ? atomic_load(&cleaner->stopping)
-                   : rest_for(&cleaner->rest, atomic_load(&cleaner->backoff_ms));
+    while (!stop) {
+        round_run(cleaner, &last);
+        backoff_await(cleaner, &last);
+        stop = atomic_load(&cleaner->stopping);
+    }
     vec_deinit(&last.turns);
 }
 
 static void options_take(struct cleaner *cleaner, const struct cleaner_options *options)
 {
-    atomic_store(&cleaner->map_bytes_max, options->map_bytes_max);
+    int64_t most = MIN(options->map_bytes_max / MAP_BYTES_MIN, (int64_t)CLEANER_THREADS_MAX);
+    int64_t threads = MAX(MIN(options->threads, most), 1);
+    atomic_store(&cleaner->threads, threads);
+    atomic_store(&cleaner->job_map_bytes, options->map_bytes_max / threads);
     atomic_store(&cleaner->bytes_per_second, options->bytes_per_second);
     atomic_store(&cleaner->backoff_ms, options->backoff_ms);
 }
@@ -316,6 +403,7 @@ void replicas_set_cleaner(struct replicas *rs, const struct cleaner_options *opt
         return;
     bool cut = atomic_load(&cleaner->backoff_ms) != options->backoff_ms;
     options_take(cleaner, options);
+    rest_cut(&cleaner->working);
     if (cut)
         rest_cut(&cleaner->rest);
 }
@@ -340,9 +428,13 @@ void cleaner_stop(struct cleaner *cleaner)
         return;
     atomic_store(&cleaner->stopping, true);
     rest_end(&cleaner->rest);
+    rest_cut(&cleaner->working);
     pthread_join(cleaner->thread, nullptr);
     FOR_EACH (dir, cleaner->replicas->dirs, cleaner->replicas->dirs_count)
         work_queue_stop(dir->cleaner);
+    FOR_EACH (job, cleaner->jobs.items, cleaner->jobs.count)
+        free(*job);
+    vec_deinit(&cleaner->jobs);
     rest_deinit(&cleaner->working);
     rest_deinit(&cleaner->rest);
     free(cleaner);

@@ -218,7 +218,7 @@ enum error_code replicas_open(const struct replicas_options *options, const stru
         dir->keeper = work_queue_new("keeper", 1);
         dir->roles = work_queue_new("roles", 1);
         dir->remover = work_queue_new("remover", 1);
-        dir->cleaner = work_queue_new("compactor", 1);
+        dir->cleaner = work_queue_new("compactor", CLEANER_THREADS_MAX);
         dir->write_backs = work_queue_new("write-back", 1);
         mutex_init(&dir->meta_lock);
         mutex_init(&dir->outage.lock);

@@ -144,7 +144,6 @@ struct log_dir {
     atomic_bool has_deleted; /* a log has deleted segments, whose files are still there */
     atomic_bool has_retired; /* the remover has to sync a folder's new name */
     atomic_int overdue_loans;
-    atomic_bool compacts; /* its cleaner has work */
     struct outage outage;
     atomic_bool probing;
     atomic_bool avoided;  /* replicas_folder_avoid() */

@@ -483,6 +483,7 @@ static void settings_apply(struct wiring *w, const struct image *img)
     replicas_set_move_rate(w->parts.replicas, node_setting_number(c, img, CONFIG_MOVES_RATE));
     struct cleaner_options cleaner = {
         .backoff_ms = node_setting_number(c, img, CONFIG_CLEANER_BACKOFF_MS),
+        .threads = node_setting_number(c, img, CONFIG_CLEANER_THREADS),
         .map_bytes_max = node_setting_number(c, img, CONFIG_CLEANER_BUFFER),
         .bytes_per_second = node_setting_number(c, img, CONFIG_CLEANER_RATE),
     };

@@ -21,7 +21,6 @@ const struct topic_config config_foreign[] = {
     {"log.cleaner.io.buffer.load.factor", CONFIG_DOUBLE, "0.9", nullptr, INT64_MIN, ANY_BUFFER,
      false},
     {"log.cleaner.io.buffer.size", CONFIG_INT, "524288", nullptr, 0, ANY_BUFFER, false},
-    {"log.cleaner.threads", CONFIG_INT, "1", nullptr, ANY_THREADS, false},
     {"num.io.threads", CONFIG_INT, "8", nullptr, ANY_THREADS, false},
     {"transaction.partition.verification.enable", CONFIG_STRING, "true", nullptr, VERIFIES_ALWAYS,
      false},

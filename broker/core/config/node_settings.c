@@ -20,6 +20,7 @@ static const enum config_key DYNAMIC[] = {
     CONFIG_REPLICA_FETCHERS,             /* fetchers.h */
     CONFIG_RECOVERY_THREADS,             /* node.c */
     CONFIG_CLEANER_BACKOFF_MS,
+    CONFIG_CLEANER_THREADS,
     CONFIG_CLEANER_BUFFER,
     CONFIG_CLEANER_RATE, /* cleaner.h */
     CONFIG_MOVES_RATE,

@@ -191,6 +191,33 @@ REPLICAS_TEST(other_settings_count_at_once)
     replicas_close(rs); /* does not wait for the slow round */
 }
 
+REPLICAS_TEST(as_many_logs_are_compacted_at_once_as_there_are_threads)
+{
+    struct cleaner_options slow = {.enabled = true,
+                                   .backoff_ms = 3600000,
+                                   .threads = 2,
+                                   .map_bytes_max = 8 << 20,
+                                   .bytes_per_second = 1};
+    struct replicas *rs = start_with(&slow);
+    struct replica *r[3];
+    for (int32_t index = 0; index < 3; index++) {
+        r[index] = lead_compacted(rs, index, true);
+        for (int i = 0; i < UPDATES; i++)
+            update(rs, r[index], i % 5);
+    }
+    for (slow.backoff_ms = 5; slow.threads <= 3; slow.threads++) {
+        replicas_set_cleaner(rs, &slow);
+        AWAIT(is_compacting(r[0]) + is_compacting(r[1]) + is_compacting(r[2]) == slow.threads);
+    }
+    slow.bytes_per_second = 0;
+    replicas_set_cleaner(rs, &slow);
+    FOR_EACH (each, r, 3) {
+        assert_true(is_clean_soon(*each));
+        replica_unref(*each);
+    }
+    replicas_close(rs);
+}
+
 REPLICAS_TEST(a_topic_can_be_deleted_meanwhile)
 {
     struct replicas *rs = start_with_cleaner();
