@@ -165,6 +165,8 @@ static void await_freed(struct disk *d, int64_t bytes)
     bool due = p->unsynced_bytes >= piece_bytes;
     p->unsynced_bytes = due ? 0 : p->unsynced_bytes;
     mutex_unlock(&p->lock);
+    if (due && d->below->touch != nullptr)
+        d->below->touch(d->below->arg, d->path);
     if (due)
         (void)SYNC(FREED_PIECES, d->fs.sync_dir(d, d->path));
 }

@@ -9,7 +9,7 @@ function(disk_test name)
     ENVIRONMENT "MILLRACE=$<TARGET_FILE:millrace>;MILLRACE_BUILD_DIR=${CMAKE_BINARY_DIR}/clients")
 endfunction()
 
-foreach(name dirs failed_write full journal power slow)
+foreach(name dirs failed_write freeing full journal power slow)
   disk_test(${name} ${CMAKE_CURRENT_SOURCE_DIR}/run -q test_${name}.py)
 endforeach()
 disk_test(power_without_aio ${CMAKE_SOURCE_DIR}/tests/lib/without_aio ENOSYS

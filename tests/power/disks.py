@@ -50,10 +50,12 @@ class Disk:
         self.mount_point.mkdir(parents=True)
         with open(self.image, "wb") as f:
             f.truncate(size_mb << 20)
-        run("mkfs.ext4", "-q", "-m", "0", *self.FORMAT,
-            *(["-b", block_bytes] if block_bytes else []), self.image)
+        self._format(["-b", block_bytes] if block_bytes else [])
         self.mounted, self.mounts = False, 0
         self.mount()
+
+    def _format(self, options):
+        run("mkfs.ext4", "-q", "-m", "0", *self.FORMAT, *options, self.image)
 
     def mount(self):
         """Later mounts use a copy of the image. A mount namespace that another process created

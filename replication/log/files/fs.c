@@ -289,6 +289,12 @@ static int64_t real_written_ms(void *arg, const char *path)
     return (int64_t)st.st_mtim.tv_sec * 1000 + st.st_mtim.tv_nsec / 1000000;
 }
 
+static void real_touch(void *arg, const char *path)
+{
+    (void)arg;
+    (void)utimensat(AT_FDCWD, path, nullptr, 0);
+}
+
 static int64_t real_free_bytes(void *arg, const char *path)
 {
     struct statvfs st;
@@ -346,6 +352,7 @@ const struct fs fs_real = {
     .list = real_list,
     .free_bytes = real_free_bytes,
     .written_ms = real_written_ms,
+    .touch = real_touch,
     .unlinked_bytes = real_unlinked_bytes,
     .take_unlinked = real_take_unlinked,
 };

@@ -74,6 +74,8 @@ struct fs {
     int64_t (*free_bytes)(void *arg, const char *path);
     /* Returns when the file was last written, by the wall clock. */
     int64_t (*written_ms)(void *arg, const char *path);
+    /* May be NULL. Sets that time to now. Some file systems sync no folder that is unchanged. */
+    void (*touch)(void *arg, const char *path);
     /* These two may be NULL. The first returns the disk space of a file that has no name any more,
      * else 0. The second runs a job on a thread that may wait for this disk. */
     int64_t (*unlinked_bytes)(void *arg, struct fs_file file);
