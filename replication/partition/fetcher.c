@@ -140,6 +140,11 @@ void fetcher_leave(struct fetcher *f, const struct fetcher_key *key)
         session_over(f); /* the leader may drop a session that is not used */
 }
 
+bool fetcher_follows(const struct fetcher *f, const struct fetcher_key *key)
+{
+    return followed_find(f, key) != nullptr;
+}
+
 bool fetcher_follows_any(const struct fetcher *f)
 {
     return f->partitions.count > 0;

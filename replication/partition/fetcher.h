@@ -78,6 +78,7 @@ void fetcher_stream(struct fetcher *f);
 void fetcher_follow(struct fetcher *f, const struct fetcher_key *key);
 /* This partition no longer follows the leader. The next request takes it out of the session. */
 void fetcher_leave(struct fetcher *f, const struct fetcher_key *key);
+bool fetcher_follows(const struct fetcher *f, const struct fetcher_key *key);
 bool fetcher_follows_any(const struct fetcher *f);
 
 /* Builds the next request; its arrays are in the arena. Returns false if there is nothing to ask

@@ -20,9 +20,13 @@ constexpr int BACKOFF_MS = 50;
 constexpr int TIMEOUT_MORE_MS = 5000;
 constexpr int THREADS_A_LANE = 4; /* by default */
 constexpr int LANES_MAX = 16;
+constexpr size_t BACKLOG_BYTES = 64 << 10;     /* an answer with fewer holds up nobody */
+constexpr int SIDING_ANSWER_BYTES = 256 << 10; /* its lane waits while one is appended */
+
+enum note_kind { FOLLOW, FOLLOW_IN_SYNC, LEAVE, FLUSHED };
 
 struct note {
-    void (*tell)(struct fetcher *f, const struct fetcher_key *key);
+    enum note_kind kind;
     struct fetcher_key key;
 };
 
@@ -37,6 +41,7 @@ struct lane {
     struct net_thread *thread;
     int32_t node_id;
     struct lane *next;
+    struct lane *siding; /* constant; NULL: this is one, and gets its news from its lane */
     struct mutex lock;
     VEC(struct note) noted; /* the wiring's thread only; it waits for fetchers_update() */
     struct news news;       /* guarded by lock */
@@ -144,9 +149,26 @@ static struct fetched fetched_of(const struct fetch_partition_result *r, int32_t
     };
 }
 
+/* Both lanes have the same thread. So no answer on the first one counts from now on. */
+static void partition_shunt(struct lane *from, struct lane *to, const struct fetcher_key *key)
+    ON(NET)
+{
+    fetcher_leave(from->fetcher, key);
+    fetcher_follow(to->fetcher, key);
+    event_active(from->timer, EV_TIMEOUT, 0);
+    event_active(to->timer, EV_TIMEOUT, 0);
+}
+
+/* The leader has committed records without this node, so it does not wait for it. */
+static bool is_backlog(const struct fetch_partition_result *r)
+{
+    return r->records.bytes.size >= BACKLOG_BYTES && r->stream.from_offset >= 0 &&
+           r->stream.next_offset < r->high_watermark;
+}
+
 /* Takes over the reference. */
 static void partition_take(struct lane *p, const struct fetcher_key *key, struct replica *replica,
-                           int32_t leader_epoch, const struct fetch_partition_result *r)
+                           int32_t leader_epoch, const struct fetch_partition_result *r) ON(NET)
 {
     struct fetched answer = fetched_of(r, leader_epoch);
     struct log_purges purges = {MAX(r->snapshot_id.end_offset, (int64_t)0), r->snapshot_id.epoch};
@@ -158,6 +180,8 @@ static void partition_take(struct lane *p, const struct fetcher_key *key, struct
         result.err =
             replica_fetched(p->fetchers->parts.replicas, replica, &answer, &result.flushing);
         fetcher_appended(p->fetcher, key, &answer, result, clock_monotonic_ms());
+        if (result.err == ERR_NONE && p->siding != nullptr && is_backlog(r))
+            partition_shunt(p, p->siding, key);
     } else if (fetcher_may_cut(p->fetcher, key)) {
         truncation_start(p, key, replica, &answer, purges);
         return;
@@ -169,6 +193,7 @@ static void partition_take(struct lane *p, const struct fetcher_key *key, struct
 }
 
 static void partitions_take(struct lane *p, int64_t number, const struct fetch_topic_result *t)
+    ON(NET)
 {
     FOR_EACH (part, t->partitions, t->partitions_count) {
         struct fetcher_key key = {t->topic_id, part->partition_index, 0};
@@ -277,7 +302,9 @@ static void request_send(struct lane *p, struct fetcher_request *next) ON(NET)
     if (MUTANT(MUTANT_TIMEOUT_BY_SIZE)) /* that does harm only with large answers */
         p->window.link_bytes = most;
     int64_t window = MIN(most, window_bytes(&p->window, sync_ms));
-    in->max_bytes = (int32_t)(next->once ? window : MIN(window, p->window.link_bytes));
+    int64_t answer_bytes =
+        MIN(p->window.link_bytes, p->siding != nullptr ? most : SIDING_ANSWER_BYTES);
+    in->max_bytes = (int32_t)(next->once ? window : MIN(window, answer_bytes));
     in->window_bytes = next->streams ? (int32_t)window : 0;
     struct fetch_call *call = mem_alloc(sizeof(*call));
     *call = (struct fetch_call){p, next->number, next->streams};
@@ -366,6 +393,30 @@ static void repair_send(void *arg)
 
 /* --- News --- */
 
+static void note_take(struct lane *p, const struct note *note) ON(NET)
+{
+    struct lane *on = fetcher_follows(p->siding->fetcher, &note->key) ? p->siding : p;
+    if (note->kind == FLUSHED) {
+        fetcher_flushed(on->fetcher, &note->key);
+    } else if (note->kind == LEAVE) {
+        fetcher_leave(on->fetcher, &note->key);
+        outcome_note(on, 0, ERR_NONE); /* perhaps nothing is fetched any more */
+    } else if (note->kind == FOLLOW_IN_SYNC && on != p) {
+        partition_shunt(on, p, &note->key);
+        outcome_note(on, 0, ERR_NONE);
+    } else {
+        fetcher_follow(on->fetcher, &note->key);
+    }
+    event_active(on->timer, EV_TIMEOUT, 0);
+}
+
+static void lane_connect(struct lane *p, const struct image_broker *leader) ON(NET)
+{
+    peers_connect(p->fetchers->parts.peers, p->thread, leader, "millrace-fetcher", &p->client);
+    fetcher_stream(p->fetcher);
+    event_active(p->timer, EV_TIMEOUT, 0);
+}
+
 /* One sync of a journal ends many flushes. One request tells of all. */
 static void news_run(void *arg)
 {
@@ -379,16 +430,11 @@ static void news_run(void *arg)
         news.img ? image_find_broker(news.img, p->node_id) : nullptr;
     if (!p->stopped) {
         if (leader != nullptr) {
-            peers_connect(p->fetchers->parts.peers, p->thread, leader, "millrace-fetcher",
-                          &p->client);
-            fetcher_stream(p->fetcher);
+            lane_connect(p, leader);
+            lane_connect(p->siding, leader);
         }
-        FOR_EACH (note, news.notes.items, news.notes.count) {
-            note->tell(p->fetcher, &note->key);
-            if (note->tell == fetcher_leave) /* perhaps nothing is fetched any more */
-                outcome_note(p, 0, ERR_NONE);
-        }
-        event_active(p->timer, EV_TIMEOUT, 0);
+        FOR_EACH (note, news.notes.items, news.notes.count)
+            note_take(p, note);
     }
     vec_deinit(&news.notes);
     image_unref(news.img);
@@ -414,7 +460,7 @@ void fetchers_flushed(struct fetchers *fs, int32_t leader, struct uuid topic_id,
     if (p == nullptr)
         return;
     mutex_lock(&p->lock);
-    vec_push(&p->news.notes, ((struct note){fetcher_flushed, key}));
+    vec_push(&p->news.notes, ((struct note){FLUSHED, key}));
     if (p->news.notes.count == 1)
         net_call(p->thread, news_run, p);
     else
@@ -422,22 +468,26 @@ void fetchers_flushed(struct fetchers *fs, int32_t leader, struct uuid topic_id,
     mutex_unlock(&p->lock);
 }
 
-static struct lane *lane_get(struct fetchers *fs, int32_t leader, const struct fetcher_key *key)
+static struct lane *lane_new(struct fetchers *fs, int32_t leader, struct net_thread *thread)
 {
-    struct lane *p = lane_find(fs, leader, key);
-    if (p != nullptr)
-        return p;
-    p = mem_alloc(sizeof(*p));
-    *p = (struct lane){.fetchers = fs,
-                       .thread = net_data_thread(fs->parts.net, fs->all.count),
-                       .node_id = leader,
-                       .window = WINDOW_NEW,
-                       .next = *lanes_of(fs, key)};
+    struct lane *p = mem_alloc(sizeof(*p));
+    *p = (struct lane){.fetchers = fs, .thread = thread, .node_id = leader, .window = WINDOW_NEW};
     mutex_init(&p->lock);
     p->fetcher = fetcher_new(BACKOFF_MS,
                              (int32_t)config_number(fs->parts.config, CONFIG_REPLICA_FETCH_BYTES));
     p->timer = evtimer_new(p->thread->base, on_timer, p);
     CHECK(p->timer != nullptr);
+    return p;
+}
+
+static struct lane *lane_get(struct fetchers *fs, int32_t leader, const struct fetcher_key *key)
+{
+    struct lane *p = lane_find(fs, leader, key);
+    if (p != nullptr)
+        return p;
+    p = lane_new(fs, leader, net_data_thread(fs->parts.net, fs->all.count));
+    p->siding = lane_new(fs, leader, p->thread);
+    p->next = *lanes_of(fs, key);
     vec_push(&fs->all, p);
     *lanes_of(fs, key) = p;
     return p;
@@ -466,9 +516,12 @@ void fetchers_note_topic(struct fetchers *fs, const struct image_topic *before,
         struct fetcher_key key = {newest->id, i, 0};
         int32_t was = followed_of(before, i, self), is = followed_of(topic, i, self);
         if (was >= 0 && was != is)
-            note_add(lane_get(fs, was, &key), (struct note){fetcher_leave, key});
-        if (is >= 0)
-            note_add(lane_get(fs, is, &key), (struct note){fetcher_follow, key});
+            note_add(lane_get(fs, was, &key), (struct note){LEAVE, key});
+        if (is < 0)
+            continue;
+        const struct image_partition *p = image_find_partition(topic, i);
+        bool in_sync = ids_contain(p->isr, p->isr_count, self);
+        note_add(lane_get(fs, is, &key), (struct note){in_sync ? FOLLOW_IN_SYNC : FOLLOW, key});
     }
 }
 
@@ -492,7 +545,7 @@ static void news_send(struct fetchers *fs, struct image *img, bool waits)
 static unsigned width_of(const struct config *c, const struct image *img)
 {
     int64_t wanted = node_setting_number(c, img, CONFIG_REPLICA_FETCHERS);
-    int64_t usual = MAX(node_network_threads(c, img) / THREADS_A_LANE, 1);
+    int64_t usual = 1 + node_network_threads(c, img) / THREADS_A_LANE;
     return (unsigned)MIN(wanted > 0 ? wanted : usual, (int64_t)LANES_MAX);
 }
 
@@ -529,6 +582,8 @@ static void lane_stop(void *arg)
     p->client = nullptr;
     fetcher_free(p->fetcher);
     p->fetcher = nullptr;
+    if (p->siding != nullptr)
+        lane_stop(p->siding);
 }
 
 void fetchers_stop(struct fetchers *fs)

@@ -2,6 +2,9 @@
  * Replication from the leaders. For every broker that leads a partition which this node follows,
  * there are up to num.replica.fetchers lanes. Each has a connection, a fetch session, a network
  * thread, and a part of the partitions. replication/partition/fetcher.h makes their decisions.
+ *
+ * A record waits for all that was sent before it on its connection. So each lane has a siding: a
+ * second connection, for partitions that copy a backlog. They return when they are in the ISR.
  */
 #pragma once
 

@@ -29,6 +29,7 @@ constexpr unsigned ARENA_GROWTH_MAX = 64u;
 constexpr int PROBE_S = 3; /* so soon after its restart, a foreign machine refuses a connection */
 constexpr int CONNECT_MS_MAX = 1000; /* the limit for one address while there are others to try */
 /* No event tells that the peer has acknowledged bytes. So a large request is watched. */
+constexpr size_t TURN_BYTES = 256 << 10; /* of answers; then other connections have their turn */
 constexpr int LARGE_BYTES = 16384;
 constexpr int UPLOAD_LOOK_MS = 100;
 /* Correlation ids start shortly before their largest value and then continue at 0. So every
@@ -621,7 +622,11 @@ static void on_readable(evutil_socket_t fd, short what, void *arg)
     struct client *c = arg;
     c->depth++; /* this keeps `c` alive during the loop */
     read_ahead_begin(&c->ahead);
-    while (c->fd >= 0 && !c->freed) {
+    for (size_t turn_bytes = 0; c->fd >= 0 && !c->freed;) {
+        if (turn_bytes >= TURN_BYTES) {
+            event_active(c->readable, EV_READ, 0);
+            break;
+        }
         int rc;
         if (c->frame == nullptr) {
             rc = receive(c, c->head + c->head_size, sizeof(c->head) - c->head_size, &c->head_size);
@@ -643,6 +648,7 @@ static void on_readable(evutil_socket_t fd, short what, void *arg)
         if (c->frame != nullptr && c->frame_got == c->frame_size) {
             int connection = c->fd;
             uint8_t *frame = c->frame;
+            turn_bytes += c->frame_size;
             wakeups_hold();
             answer(c);
             wakeups_release();

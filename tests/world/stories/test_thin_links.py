@@ -63,6 +63,23 @@ def test_a_backlog_fills_the_link_but_holds_up_no_other_partition(cluster, bytes
         assert small_write_s(cluster) <= WAIT_S_MAX
 
 
+def test_a_backlog_has_a_connection_of_its_own(cluster):
+    bytes_per_s = 12_500_000
+    node, link = create_topics(cluster)
+    cluster.stop(node)
+    burst(cluster, 4 * BACKLOG_BYTES, PARTITIONS)
+    link.bytes_per_s = bytes_per_s
+    cluster.start(node)
+    cluster.await_isr("quiet", 2)
+    time.sleep(1)  # the window has grown
+    assert max(small_write_s(cluster) for _ in range(20)) <= 0.025
+    assert not is_in_sync(cluster, "bulk")
+    until(lambda: is_in_sync(cluster, "bulk"), 4 * BACKLOG_BYTES / bytes_per_s)
+    for partition in range(PARTITIONS):
+        cluster.write("bulk", [b"a record"], partition)
+    assert is_in_sync(cluster, "bulk")
+
+
 def test_a_burst_holds_up_no_other_partition(cluster):
     _, link = create_topics(cluster)
     link.bytes_per_s = 250_000
