@@ -19,7 +19,7 @@
 constexpr int OFFLOAD_THREADS = 8; /* for each log folder */
 
 constexpr int DRAIN_ROUNDS_MAX = 1000;
-constexpr int EVENTS_UNTIL_LOOK = 8; /* events that run before the loop checks the sockets again */
+constexpr int LOOK_US = 500; /* events run for so long before the loop checks the sockets again */
 
 struct net_call_message {
     struct inbox_message message;
@@ -115,7 +115,7 @@ static int thread_open(struct net_thread *t, int index, const char *name)
     /* A connection that has more to read than its turn allows makes itself active again. Without
      * this limit, a few such connections would keep the loop from ever checking other sockets and
      * timers. */
-    event_config_set_max_dispatch_interval(config, nullptr, EVENTS_UNTIL_LOOK, 0);
+    event_config_set_max_dispatch_interval(config, &(struct timeval){.tv_usec = LOOK_US}, -1, 0);
     makes_base = true;
     t->base = event_base_new_with_config(config);
     makes_base = false;
@@ -153,7 +153,7 @@ int net_grow(struct net *net)
 int net_start(struct net *net, int count)
 {
     atomic_store(&net->data_threads, count - 1);
-    net->sides = MIN(count - 1, NET_SIDES_MAX);
+    net->sides = count - 1;
     net->threads = mem_zalloc(NET_THREADS_MAX * sizeof(*net->threads));
     net->offload = work_queue_new("offload", OFFLOAD_THREADS);
     net->hosts = hosts_new();

@@ -24,9 +24,8 @@ struct net_thread {
     struct hosts *hosts;       /* that of struct net */
 };
 
-constexpr int NET_SIDES_MAX = 4;
-/* The control thread, the side threads, and the most that num.network.threads allows. */
-constexpr int NET_THREADS_MAX = 1 + NET_SIDES_MAX + 256;
+/* The control thread, and the most that num.network.threads allows, each with a side thread. */
+constexpr int NET_THREADS_MAX = 1 + 2 * 256;
 
 struct net {
     struct net_thread *threads; /* room for NET_THREADS_MAX: they must not move in memory */
@@ -37,8 +36,8 @@ struct net {
     struct hosts *hosts;        /* constant; the addresses of host names */
 };
 
-/* Starts the control thread, `count` - 1 data threads, and as many side threads, up to
- * NET_SIDES_MAX. They run until net_stop(). Returns 0 or -errno. */
+/* Starts the control thread, `count` - 1 data threads, and as many side threads. They run until
+ * net_stop(). Returns 0 or -errno. */
 [[nodiscard]] int net_start(struct net *net, int count);
 /* Starts one more data thread. Returns 0, or -errno after logging it. Only one thread may call it
  * at a time, and not while net_stop() runs. */

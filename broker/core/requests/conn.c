@@ -32,8 +32,9 @@
 #include "proto/base/tcp_options.h"
 #include "proto/base/wakeup.h"
 
-constexpr unsigned FRAME_FIRST_BYTES =
-    65536u;                   /* first allocation for a frame; it grows as bytes arrive */
+/* The first allocation for a frame. It grows as bytes arrive, and each step copies it. */
+constexpr unsigned FRAME_FIRST_BYTES = 1u << 20;
+constexpr unsigned FRAME_GROWTH = 16;
 constexpr int TURN_US = 1000; /* a connection reads for this long, then others have their turn */
 constexpr unsigned TURN_BYTES = 256u << 10;
 constexpr int BROKER_IN_FLIGHT = 64;            /* at least */
@@ -647,7 +648,7 @@ static int frame_read(struct conn *c)
 {
     if (c->frame_got == c->frame_capacity) {
         /* Memory grows with what really arrives, so that a length alone costs nothing. */
-        c->frame_capacity = MIN(c->frame_size, c->frame_capacity * 4);
+        c->frame_capacity = MIN(c->frame_size, c->frame_capacity * FRAME_GROWTH);
         c->frame = mem_realloc(c->frame, c->frame_capacity);
     }
     return receive(c, c->frame + c->frame_got, c->frame_capacity - c->frame_got, &c->frame_got);
