@@ -22,6 +22,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "proto/base/mutant.h"
+#include "proto/base/wakeup.h"
 
 constexpr int BATCH_PARTITIONS = 1000; /* a batch ends after the command that reaches this */
 constexpr int BATCHES_OUT_MAX = 8;
@@ -91,9 +92,11 @@ static void own_done(struct own_batch *own, struct slice encoded)
 
 void submit_applied(struct quorum *q, int64_t sequence, struct slice results)
 {
+    wakeups_hold();
     LIST_FOR_EACH (own, &q->own, struct own_batch, link)
         if (own->sequence <= sequence)
             own_done(own, command_results_skip(results, sequence - own->sequence));
+    wakeups_release();
 }
 
 /* If the state machine refuses a whole batch, no stream changes. Then the leader's answer
@@ -400,6 +403,11 @@ void quorum_submit(struct quorum *q, struct buffer *command, int64_t timeout_ms,
     buffer_deinit(command);
 }
 
+static void wake(void *inbox)
+{
+    inbox_wake(inbox);
+}
+
 void quorum_submit_in_term(struct quorum *q, int64_t term, struct slice command, int64_t timeout_ms,
                            quorum_done *done, void *arg)
 {
@@ -411,7 +419,9 @@ void quorum_submit_in_term(struct quorum *q, int64_t term, struct slice command,
     s->done = done != nullptr ? done : ignore; /* NULL means that it was answered */
     s->arg = arg;
     buffer_append_slice(&s->command, command);
-    if (!inbox_post(&q->inbox, &s->message)) {
+    if (inbox_put(&q->inbox, &s->message)) {
+        wakeup(wake, &q->inbox);
+    } else {
         submission_answer(s, ERR_REQUEST_TIMED_OUT, SLICE_NULL);
         submission_free(s);
     }
