@@ -14,6 +14,12 @@ constexpr int PIECE_BYTES_MIN = 32 << 10; /* a smaller read or write, as of an i
 constexpr int FILES_TO_FREE_MAX = 64;     /* each keeps a descriptor */
 
 static thread_local bool in_background;
+static thread_local int64_t writing_us;
+
+int64_t disk_writing_us(void)
+{
+    return writing_us;
+}
 
 void disk_background_begin(void)
 {
@@ -87,8 +93,10 @@ static int disk_sync(void *arg, struct fs_file file)
     if (thread_has_role(&FLUSH))
         atomic_store_explicit(&d->pieces.commit_us, began_us, memory_order_relaxed);
     int err = end(d, call, d->below->sync(d->below->arg, file));
+    int64_t now_us = clock_monotonic_us();
+    writing_us += now_us - began_us;
     if (err == 0)
-        meter_synced(&d->meter, began_us, clock_monotonic_us());
+        meter_synced(&d->meter, began_us, now_us);
     else
         atomic_store(&d->broken, true);
     waiting_end(unlocked);
@@ -198,8 +206,10 @@ static int disk_write(void *arg, struct fs_file file, const struct iovec *parts,
                       int64_t position)
 {
     struct disk *d = arg;
-    struct meter_call *call = begin(d);
+    int64_t began_us = clock_monotonic_us();
+    struct meter_call *call = meter_begin(&d->meter, began_us);
     int err = end(d, call, d->below->write(d->below->arg, file, parts, count, position));
+    writing_us += clock_monotonic_us() - began_us;
     size_t size = 0;
     FOR_EACH (part, parts, count)
         size += part->iov_len;
@@ -246,7 +256,9 @@ static void disk_uncache(void *arg, struct fs_file file, int64_t position, int64
 static void disk_write_back(void *arg, struct fs_file file)
 {
     struct disk *d = arg;
+    int64_t began_us = clock_monotonic_us();
     d->below->write_back(d->below->arg, file);
+    writing_us += clock_monotonic_us() - began_us;
 }
 
 static void disk_write_out(void *arg, struct fs_file file, int64_t position, int64_t size)

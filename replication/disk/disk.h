@@ -44,6 +44,9 @@ struct disk_refusal *disk_last_refusal(void);
 void disk_background_begin(void);
 void disk_background_end(void);
 
+/* For how long this thread has been in the writes and syncs of any disk. */
+int64_t disk_writing_us(void);
+
 /* `path` is borrowed. */
 void disk_init(struct disk *d, const struct fs *below, const char *path);
 void disk_deinit(struct disk *d);

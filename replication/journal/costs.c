@@ -1,67 +1,86 @@
 /* See costs.h. */
 #include "replication/journal/costs.h"
 
+#include "proto/base/backoff.h"
 #include "proto/base/check.h"
+#include "replication/log/segments/held.h"
 
-constexpr int BYTES_A_US = 100; /* even a spinning disk writes so fast in one piece */
-constexpr int SAMPLES = 16;     /* about so many of the last syncs count */
+constexpr int BYTES_A_US = 100;     /* even a spinning disk writes so fast in one piece */
+constexpr int SLOW_US = 5000;       /* a slow commit takes so much longer than two syncs */
+constexpr int SLOW_COMMITS = 3;     /* a try follows so many in a row, */
+constexpr int SLOW_ALL_US = 100000; /* which take so long together */
+constexpr int WAITED_PERCENT = 80;  /* and wait for the disk for so much of that time */
+constexpr int LOOK_US = 200000;
+constexpr int FIRST_MS = 4000; /* of spells, and of pauses between tries */
+constexpr int PAUSE_MS_MAX = 64000;
+constexpr int SPELL_MS_MAX = 512000; /* after each one, records wait longer for a moment */
 constexpr int ORDINARY_US = 5000;
-constexpr int DENSE_ENTRIES =
-    5000;                        /* a second; a few clients that wait for each answer make fewer */
-constexpr int DENSE_WIDTH = 3;   /* entries of a commit */
-constexpr int PAUSE_COMMITS = 3; /* a pause is as long as so many, */
-constexpr int PAUSE_US = 2400;   /* but ends so long after the last one began */
-constexpr int DRAIN_SYNCS = 4;   /* a drain pauses for as long as so many of its syncs take, */
-constexpr int DRAIN_US = 20000;  /* and at most so long */
+constexpr int DRAIN_SYNCS = 4;  /* a drain pauses for as long as so many of its syncs take, */
+constexpr int DRAIN_US = 20000; /* and at most so long */
 constexpr int DRAIN_ALL_US = 10000000; /* for all its pauses */
 
-void costs_sync_began(struct costs *c, int64_t now_us)
+/* The rate of records that the disk could keep up. What only the journal got is half done. */
+static int64_t bytes_a_ms(struct costs_moment from, struct costs_moment to)
 {
-    if (c->running++ == 0)
-        c->since_us = now_us;
+    int64_t once = to.segment_bytes - from.segment_bytes;
+    int64_t twice = (once + to.journal_bytes - from.journal_bytes) / 2;
+    return MAX(once, twice) * 1000 / (to.us - from.us);
 }
 
-void costs_sync_ended(struct costs *c, int64_t began_us, int64_t now_us, int64_t bytes,
-                      int64_t quickest_us)
+static void spell_begin(struct costs *c, struct costs_moment now)
 {
-    int64_t busy_us = MAX(now_us - c->since_us, (int64_t)0);
-    c->running--;
-    c->since_us += busy_us;
-    if (bytes <= 0 || now_us - began_us < quickest_us)
+    bool is_soon = c->pause_ms == 0 && now.us - c->spell_us < (c->spell_ms + FIRST_MS) * 1000;
+    c->spell_ms = backoff_next_ms(FIRST_MS, SPELL_MS_MAX, is_soon ? c->spell_ms : 0);
+    c->spell_us = now.us;
+    c->from = now;
+    c->thrifty = true;
+}
+
+void costs_committed(struct costs *c, struct costs_moment began, struct costs_moment now)
+{
+    bool may_try = !c->thrifty && now.us >= c->spell_us + c->pause_ms * 1000;
+    if (!may_try || now.waited_us - began.waited_us < 2 * c->quickest_us + SLOW_US) {
+        c->slow_commits = 0;
         return;
-    int64_t sample_us = MIN(busy_us, quickest_us) - bytes / BYTES_A_US;
-    c->samples = MIN(c->samples + 1, (int64_t)SAMPLES);
-    c->sync_us = MAX(c->sync_us + (sample_us - c->sync_us) / c->samples, (int64_t)0);
+    }
+    if (c->slow_commits++ == 0)
+        c->from = began;
+    int64_t all_us = now.us - c->from.us;
+    if (c->slow_commits < SLOW_COMMITS || all_us < SLOW_ALL_US)
+        return;
+    c->slow_commits = 0;
+    c->bytes_a_ms = bytes_a_ms(c->from, now);
+    bool disk_limits = now.waited_us - c->from.waited_us >= all_us * WAITED_PERCENT / 100;
+    if (disk_limits && c->bytes_a_ms >= BYTES_A_US * 1000 / 4) /* with fewer, it only stalls */
+        spell_begin(c, now);
 }
 
-void costs_limit(struct costs *c, int64_t quickest_us)
+int64_t costs_look(struct costs *c, struct costs_moment now)
 {
-    c->sync_us = MIN((int64_t)c->sync_us, quickest_us);
+    if (now.us - c->from.us < LOOK_US)
+        return c->from.us + LOOK_US - now.us;
+    bool gains = bytes_a_ms(c->from, now) >= c->bytes_a_ms;
+    bool in_vain = !gains && c->from.us == c->spell_us;
+    c->pause_ms = in_vain ? backoff_next_ms(FIRST_MS, PAUSE_MS_MAX, c->pause_ms) : 0;
+    c->thrifty = gains && now.us - c->spell_us < c->spell_ms * 1000;
+    c->from = now;
+    return LOOK_US;
 }
 
-int64_t costs_sync_bytes(int64_t sync_us)
+int64_t costs_sync_bytes(const struct costs *c)
 {
-    return MAX(sync_us * BYTES_A_US, (int64_t)COSTS_BYTES_MIN);
+    return MAX(c->quickest_us * BYTES_A_US, (int64_t)HELD_STRIDE_MAX);
 }
 
-bool costs_favour_journal(int64_t sync_us, int64_t bytes)
+bool costs_favour_journal(const struct costs *c, int64_t bytes)
 {
-    return bytes > 0 && bytes <= MIN(costs_sync_bytes(sync_us), (int64_t)COSTS_BYTES_MAX);
+    int64_t most = c->thrifty ? COSTS_BYTES_MIN : MIN(costs_sync_bytes(c), COSTS_BYTES_MAX);
+    return bytes > 0 && bytes <= most;
 }
 
 int64_t costs_weight(int64_t took_us)
 {
     return MAX(took_us / ORDINARY_US, (int64_t)1);
-}
-
-bool costs_favour_pauses(int64_t entries_a_second, int64_t syncs_a_second)
-{
-    return entries_a_second >= DENSE_ENTRIES && entries_a_second >= DENSE_WIDTH * syncs_a_second;
-}
-
-int64_t costs_pause_us(int64_t commit_us)
-{
-    return MAX(MIN(PAUSE_COMMITS * commit_us, PAUSE_US - commit_us), (int64_t)0);
 }
 
 int64_t costs_drain_pause_us(int64_t sync_us, size_t segments)

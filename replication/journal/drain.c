@@ -31,6 +31,8 @@ static bool settle_next(struct drain *d, int64_t *sync_us)
     int64_t began_us = clock_monotonic_us();
     d->segments.items[i].err = SYNC(DRAIN, owed_settle(d->segments.items[i].seg));
     *sync_us = clock_monotonic_us() - began_us;
+    if (d->segment_bytes != nullptr)
+        *d->segment_bytes += atomic_exchange(&d->segments.items[i].seg->piled_bytes, 0);
     if (atomic_fetch_add(&d->done, 1) + 1 == d->segments.count && d->waiting != nullptr)
         rest_cut(d->waiting);
     return true;

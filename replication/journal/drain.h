@@ -20,7 +20,8 @@ struct drained {
 struct drain {
     VEC(struct drained) segments; /* none is added once a thread works on them */
     VEC(pthread_t) threads;
-    struct rest *waiting; /* is cut when the last segment is synced; may be NULL */
+    struct rest *waiting;           /* is cut when the last segment is synced; may be NULL */
+    _Atomic int64_t *segment_bytes; /* grows by what the syncs have written; may be NULL */
     atomic_size_t next, done;
     atomic_int width, numbers; /* a thread works while its number is below the width */
     atomic_bool awaited; /* somebody needs its end, so it does not pause; any thread sets it */

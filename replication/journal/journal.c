@@ -5,7 +5,7 @@
  * waits for its turn. One log for all partitions would avoid that, too, but segments would no
  * longer be Kafka's files, and a read would no longer be one range of a file. So the batches are
  * written twice: to their segments, which are synced later, and to the journal, which is synced
- * now. That pays only for small flushes (costs.h). A running node never reads the journal.
+ * now. That pays unless bytes are the limit (costs.h). A running node never reads the journal.
  *
  * The usual path. journal_add() copies the batches of a flush, with their segment and position,
  * into a block. journal_commit() writes the blocks and syncs once; those flushes count from then
@@ -53,7 +53,6 @@
 constexpr int ENTRIES_MAX = 9; /* of a flush */
 constexpr int HUGE_PAGE = 2 << 20;
 constexpr int FIRST_UNITS = 256; /* the file's first size */
-constexpr int BEHIND_UNITS = 16; /* a segment with fewer is not written behind */
 constexpr int FILL_UNITS = 64;   /* zeros ahead of the head */
 constexpr int ERASE_UNITS = 64;  /* at a time, because the next commit waits for them */
 constexpr int SMALL_UNITS = 16;  /* only such commits gain from the zeros */
@@ -87,7 +86,6 @@ struct journal {
     struct drain next;       /* has no threads yet */
     int64_t drains;          /* the number of the next drain */
     bool undrained;          /* a commit was made since the last drain began */
-    struct segment *fullest; /* of its segments, to be written behind next; NULL: none */
     int64_t last_mark;
     atomic_bool broken;
     int kept; /* -errno of a segment's sync: the entries must stay */
@@ -277,22 +275,16 @@ static int entries_of(const struct log_flush *flush, struct journal_entry out[EN
 static bool batches_add(struct journal *j, struct segment *seg, const struct journal_entry *entry)
 {
     uint8_t *to = journal_entry_add(&j->block, entry);
-    size_t size = entry->batches.size;
-    struct file_range held;
-    seg->piled_bytes += (int64_t)size;
-    if (held_read(seg, entry->position, (int32_t)size, &held)) {
-        memcpy(to, held.bytes, size);
-        held.release(held.owner);
-        return true;
-    }
+    size_t size = held_copy(seg, entry->position, entry->batches.size, to);
     struct slice rest = slice_of(to, size), batch;
     struct batch_header h;
-    if (held_write(seg) != 0 ||
+    if (size > 0 &&
         seg->fs->read(seg->fs->arg, seg->log.file, to, size, entry->position) != (int64_t)size)
         return false;
     while (batch_next(&rest, &batch, &h) > 0)
         if (!batch_crc_matches(batch))
             return false;
+    atomic_fetch_add(&seg->piled_bytes, (int64_t)entry->batches.size);
     return rest.size == 0;
 }
 
@@ -400,8 +392,6 @@ static bool end_add(struct journal *j, const struct log_flush *flush)
     struct journal_entry entry = entry_of(flush);
     if (!has_room(j, flush, journal_entry_size(&entry)) || !batches_add(j, seg, &entry))
         return false;
-    if (j->fullest == nullptr || seg->piled_bytes > j->fullest->piled_bytes)
-        j->fullest = seg;
     drain_later(j, seg);
     return true;
 }
@@ -516,16 +506,6 @@ int64_t journal_erase(struct journal *j, int64_t now_ms)
 
 /* --- Drains --- */
 
-void journal_write_behind(struct journal *j, int64_t bytes_min)
-{
-    struct segment *seg = j->fullest;
-    if (seg == nullptr || seg->piled_bytes < MAX(BEHIND_UNITS * j->ring.unit, bytes_min))
-        return;
-    j->fullest = nullptr;
-    seg->piled_bytes = 0;
-    file_cache_write_back(seg->files, &seg->log);
-}
-
 int64_t journal_drain_due_ms(const struct journal *j)
 {
     if (j->next.segments.count == 0)
@@ -538,9 +518,9 @@ void journal_drain_begin(struct journal *j, struct drain *drain)
 {
     CHECK(j->commit.entries == 0);
     *drain = j->next;
+    drain->segment_bytes = &j->counts->segment_bytes;
     j->next = (struct drain){0};
     j->drained = j->ring;
-    j->fullest = nullptr;
     j->drains++;
     j->undrained = false;
 }

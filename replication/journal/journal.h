@@ -45,6 +45,7 @@ enum journal_count {
 /* Any thread may read them. */
 struct journal_counts {
     _Atomic int64_t of[JOURNAL_COUNTS];
+    _Atomic int64_t segment_bytes; /* that flushes have given the disk in segments, now or later */
 };
 
 /* Creates an empty journal of at most bytes_max. The earlier one was replayed. `place` is copied,
@@ -73,12 +74,6 @@ bool journal_commit_is_due(const struct journal *j);
  * After an -errno they still need log_flush_sync(). But if `names_error` is an -errno, a log's
  * first flush ends with that one, because a second sync of the log folder would prove nothing. */
 [[nodiscard]] int journal_commit(struct journal *j, int64_t now_ms, int *names_error);
-
-/* After a commit: may start to write the segment with the most new bytes to the disk. Otherwise
- * they would pile up in the page cache, and the journal's syncs would wait for all of them when the
- * kernel writes them at once. Under large commits it falls behind, and leaves them to the drain.
- * Fewer than bytes_min are not worth an operation of the disk. */
-void journal_write_behind(struct journal *j, int64_t bytes_min);
 
 /* Writes zeros over a few void blocks (stale.h). Returns when it should be called again. No commit
  * is under way. */

@@ -8,6 +8,7 @@
 #include "replication/log/segments/held.h"
 
 constexpr int BLOCK_BYTES = 8 << 20;
+constexpr int SMALL_WRITE_BYTES = 16 << 10;
 constexpr int DEMAND_MS = 4000;
 
 void ring_init(struct ring *r, int64_t unit, int64_t limit)
@@ -100,12 +101,16 @@ int ring_drainers(const struct ring *r)
     return sixteenths < 8 ? 1 : MIN(4 << (sixteenths - 8), RING_DRAINERS_MAX);
 }
 
-bool ring_holds(bool held, int64_t entries_a_second, int64_t wanted, int64_t free_bytes,
+int64_t ring_writes(int64_t entries, int64_t bytes)
+{
+    return entries + bytes / SMALL_WRITE_BYTES;
+}
+
+bool ring_holds(bool held, int64_t writes_a_second, int64_t wanted, int64_t free_bytes,
                 int64_t journal_bytes)
 {
-    bool has_room =
-        free_bytes > 4 * journal_bytes + 2 * (int64_t)HELD_PIECES_MAX * HELD_PIECE_BYTES;
-    return wanted > 0 && has_room && entries_a_second * (held ? 4 : 1) >= wanted;
+    bool has_room = free_bytes > 4 * journal_bytes + HELD_BYTES_MAX;
+    return wanted > 0 && has_room && writes_a_second * (held ? 4 : 1) >= wanted;
 }
 
 bool ring_is_demanded(struct ring_demand *d, int64_t flushes, int32_t wanted, int64_t now_ms)

@@ -48,10 +48,12 @@ int ring_drainers(const struct ring *r);
 
 constexpr int RING_PACE_MS = 500;
 
-/* Whether appends wait in memory (held.h) after a time in which the journal took
- * `entries_a_second`. It pays from `wanted` on. A write that comes later cannot be refused any
- * more, so the disk must have much room. */
-bool ring_holds(bool held, int64_t entries_a_second, int64_t wanted, int64_t free_bytes,
+/* For how many small writes to segments so many entries and bytes of the journal stand. */
+int64_t ring_writes(int64_t entries, int64_t bytes);
+/* Whether appends wait in memory (held.h) after a time with so many of those writes. It pays from
+ * `wanted` on. A write that comes later cannot be refused any more, so the disk must have much
+ * room. */
+bool ring_holds(bool held, int64_t writes_a_second, int64_t wanted, int64_t free_bytes,
                 int64_t journal_bytes);
 
 /* Counts the flushes of a folder that has no journal yet. */

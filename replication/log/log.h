@@ -176,7 +176,7 @@ struct log_read_limits {
     int64_t end_offset; /* exclusive: high watermark, last stable offset or log end offset */
     int32_t bytes_max;  /* the limit, except for at_least_one */
     bool at_least_one;  /* the first batch is returned even when larger than bytes_max (KIP-74) */
-    int32_t memory_max; /* a range up to this size may be in memory instead of a file */
+    bool from_memory;   /* the range may be in memory instead of a file */
     bool tells_end;     /* the read sets end_offset */
     /* Batches that were appended after this time need no check. 0: all do. */
     int64_t new_since_ms;

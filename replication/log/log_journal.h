@@ -54,7 +54,7 @@ void log_offer_flush(struct log *log, struct log_flush *flush);
 /* Finds the first segment that owes its indexes (owed.h), which the recovery point does not pass.
  * Returns the number of closed segments from that one on. */
 size_t log_owing_segments(struct log *log, struct segment *const **first);
-/* Says whether small appends may wait in memory (held.h), because each is flushed at once. That
+/* Says whether appends may wait in memory (held.h), because each is flushed at once. That
  * lasts until the log leaves the journal, or has a new segment. */
 void log_hold_appends(struct log *log, bool holds);
 /* Ends that, and writes what waits. 0 or -errno; it then goes on waiting. */

@@ -98,14 +98,15 @@ static int find_stop(struct log *log, struct segment *seg, int64_t start, int64_
 }
 
 /* If held batches cannot be written, the range ends before them. */
-static int take_range(struct segment *seg, int64_t start, int64_t stop, int32_t memory_max,
+static int take_range(struct segment *seg, int64_t start, int64_t stop, bool from_memory,
                       struct file_range *out)
 {
-    if (stop - start <= memory_max && held_read(seg, start, (int32_t)(stop - start), out))
+    if (from_memory && held_read(seg, start, (int32_t)(stop - start), out))
         return 0;
-    int err = stop > held_unwritten_from(seg) ? held_write(seg) : 0;
+    struct held_bounds held = held_bounds(seg);
+    int err = stop > held.unwritten ? held_write(seg) : 0;
     if (err != 0)
-        stop = MIN(stop, held_unwritten_from(seg));
+        stop = held.first;
     if (stop > start)
         err = segment_keep_open(seg);
     if (err != 0)
@@ -173,7 +174,7 @@ enum error_code log_read(struct log *log, int64_t offset, const struct log_read_
         return ERR_NONE;
     if (err != 0)
         return log_read_error(log, "read", err);
-    err = take_range(seg, start, stop, limits->memory_max, &out->range);
+    err = take_range(seg, start, stop, limits->from_memory, &out->range);
     if (err != 0)
         return log_read_error(log, "read", err);
     out->first_offset = base_offset;

@@ -57,7 +57,8 @@ struct mover_options {
 struct journal_options {
     int64_t bytes;         /* log.journal.bytes; 0: no journal is written */
     int32_t after_flushes; /* log.journal.after.flushes */
-    int64_t holding_rate;  /* entries a second from which appends wait in memory; 0: never */
+    int64_t held_bytes;    /* lowers the budget of held.h; 0: it does not */
+    int64_t holding_rate;  /* ring_writes() a second from which appends wait in memory; 0: never */
     int32_t unit;          /* 0, except in simulations: see struct journal_place */
 };
 

@@ -182,6 +182,12 @@ bool write_back_defers(struct replica_entry *e)
     return true;
 }
 
+bool write_back_has_written(const struct log *log)
+{
+    const struct segment *active = log_active_segment(log);
+    return active->written_size - active->flushed_size > SMALL_BYTES;
+}
+
 /* Most appends are too small to be worth a look. */
 void write_back_appended(struct replica_entry *e)
 {

@@ -23,20 +23,21 @@ constexpr int IDLE_MS = 3600000;
 struct taken {
     struct replica_entry *entry; /* with a reference */
     struct log_flush flush;
+    struct segment *behind; /* to be written behind, with a reference; NULL: none */
 };
 
 struct writer {
     struct log_dir *dir; /* constant */
     struct journal_counts counts;
-    struct rest rest, pausing; /* without work, and between commits */
+    struct rest rest;
     atomic_bool hurried, erases;
+    struct costs costs;
 
     struct mutex lock; /* taken after a replica's lock, or alone */
     /* Guarded by lock. */
     struct journal *journal; /* NULL: not open yet; the thread sets it once */
     struct list queue;
     struct ring_demand demand;
-    struct costs costs;
     bool started, stopping;
     bool demanded;          /* the journal is being opened */
     bool awaited;           /* and flushes wait for that */
@@ -44,16 +45,15 @@ struct writer {
     pthread_t thread;
 
     /* Only for the thread. */
-    VEC(struct taken) taken; /* the flushes of the next commit */
+    VEC(struct taken) taken;   /* the flushes of the next commit */
+    struct costs_moment began; /* when the first of them was taken */
     bool draining;
     struct drain drain;
-    int64_t retry_ms; /* no drain begins before this time */
-    int64_t erase_ms; /* and nothing is erased before this one */
-    int64_t bytes;    /* the journal's largest size */
-    bool holds;       /* appends may wait in memory */
-    bool gathers;     /* it pauses between commits */
-    /* When `holds` and `gathers` were decided, and the counts then. */
-    int64_t paced_ms, paced_entries, paced_syncs;
+    int64_t retry_ms;               /* no drain begins before this time */
+    int64_t erase_ms;               /* and nothing is erased before this one */
+    int64_t bytes;                  /* the journal's largest size */
+    bool holds;                     /* appends may wait in memory */
+    int64_t paced_ms, paced_writes; /* when that was decided, and the writes until then */
 };
 
 static int note(void *dir, int64_t id)
@@ -85,11 +85,12 @@ static void wake(void *rest)
 static bool pays(const struct writer *w, const struct log *log)
 {
     int64_t bytes = log_unflushed_bytes(log);
-    if (w->dir->owner->options.journal.bytes == 0 || !log_may_journal(log))
+    if (w->dir->owner->options.journal.bytes == 0 || !log_may_journal(log) ||
+        write_back_has_written(log))
         return false;
-    return costs_favour_journal(w->costs.sync_us, bytes) ||
+    return costs_favour_journal(&w->costs, bytes) ||
            (bytes <= COSTS_BYTES_MAX && log_has_new_files(log) &&
-            costs_favour_journal(w->costs.sync_us, bytes / FILE_SYNCS));
+            costs_favour_journal(&w->costs, bytes / FILE_SYNCS));
 }
 
 void writer_offer(struct writer *w, struct log *log, struct log_flush *flush)
@@ -102,11 +103,39 @@ void writer_offer(struct writer *w, struct log *log, struct log_flush *flush)
     log_offer_flush(log, flush);
 }
 
-static void commit(struct writer *w)
+static struct costs_moment moment_now(const struct writer *w)
 {
-    int names_error, err = journal_commit(w->journal, clock_monotonic_ms(), &names_error);
-    if (err != 0)
-        dirs_suspect(w->dir->owner, (int)(w->dir - w->dir->owner->dirs), err);
+    return (struct costs_moment){clock_monotonic_us(), disk_writing_us(), w->counts.segment_bytes,
+                                 w->counts.of[JOURNAL_WRITTEN_BYTES]};
+}
+
+/* They have about as many bytes as the commit. More would keep the next one waiting, and fewer
+ * would fall behind. */
+static void behind_choose(struct writer *w)
+{
+    int64_t bytes = 0, least = costs_sync_bytes(&w->costs);
+    FOR_EACH (t, w->taken.items, (ptrdiff_t)w->taken.count)
+        bytes += t->flush.end_position - t->flush.position;
+    FOR_EACH (t, w->taken.items, (ptrdiff_t)w->taken.count) {
+        struct segment *seg = t->flush.segments[0];
+        if (bytes <= 0 || seg->piled_bytes < least)
+            continue;
+        bytes -= seg->piled_bytes;
+        segment_ref(t->behind = seg);
+    }
+}
+
+/* Starts to write a segment's new bytes to the disk. Otherwise they would pile up in the page
+ * cache, and the journal's syncs would wait for all of them when the kernel writes them at once. */
+static void write_behind(struct writer *w, struct segment *seg)
+{
+    w->counts.segment_bytes += atomic_exchange(&seg->piled_bytes, 0);
+    file_cache_write_back(seg->files, &seg->log);
+    segment_unref(seg);
+}
+
+static void flushes_end(struct writer *w, int err, int names_error)
+{
     wakeups_hold();
     FOR_EACH (t, w->taken.items, (ptrdiff_t)w->taken.count) {
         if (t + 1 < w->taken.items + w->taken.count)
@@ -119,20 +148,33 @@ static void commit(struct writer *w)
             flush_pass_on(t->entry, &t->flush);
     }
     wakeups_release();
-    FOR_EACH (t, w->taken.items, (ptrdiff_t)w->taken.count)
+}
+
+static void commit(struct writer *w)
+{
+    if (w->taken.count == 0)
+        return;
+    int names_error, err = journal_commit(w->journal, clock_monotonic_ms(), &names_error);
+    if (err != 0)
+        dirs_suspect(w->dir->owner, (int)(w->dir - w->dir->owner->dirs), err);
+    struct costs_moment now = moment_now(w);
+    w->costs.quickest_us = meter_quickest_us(&w->dir->disk.meter, now.us);
+    behind_choose(w);
+    flushes_end(w, err, names_error);
+    FOR_EACH (t, w->taken.items, (ptrdiff_t)w->taken.count) {
+        if (t->behind != nullptr)
+            write_behind(w, t->behind);
         replica_unref(&t->entry->base);
+    }
     vec_clear(&w->taken);
-    int64_t quickest_us = meter_quickest_us(&w->dir->disk.meter, clock_monotonic_us());
-    mutex_lock(&w->lock);
-    costs_limit(&w->costs, quickest_us);
-    mutex_unlock(&w->lock);
-    /* Not by the cost: that cannot rise while the journal takes all flushes. */
-    journal_write_behind(w->journal, costs_sync_bytes(quickest_us));
+    costs_committed(&w->costs, w->began, now);
 }
 
 static void add(struct writer *w, struct replica_entry *e)
 {
     struct taken t = {.entry = e};
+    if (w->taken.count == 0)
+        w->began = moment_now(w);
     if (flush_begin(e, &t.flush, false) == nullptr) {
         replica_unref(&e->base);
         return;
@@ -234,21 +276,25 @@ static int64_t pace_keep(struct writer *w)
     const struct replicas *rs = w->dir->owner;
     int64_t now_ms = clock_monotonic_ms(), passed_ms = now_ms - w->paced_ms;
     if (passed_ms >= RING_PACE_MS) {
-        int64_t entries = atomic_load(&w->counts.of[JOURNAL_ENTRIES]);
-        int64_t syncs = atomic_load(&w->counts.of[JOURNAL_SYNCS]);
-        int64_t rate = (entries - w->paced_entries) * 1000 / passed_ms;
+        int64_t writes = ring_writes(atomic_load(&w->counts.of[JOURNAL_ENTRIES]),
+                                     atomic_load(&w->counts.of[JOURNAL_WRITTEN_BYTES]));
         bool held = w->holds;
-        w->gathers = costs_favour_pauses(rate, (syncs - w->paced_syncs) * 1000 / passed_ms);
-        w->holds = ring_holds(held, rate, rs->options.journal.holding_rate,
+        w->holds = ring_holds(held, (writes - w->paced_writes) * 1000 / passed_ms,
+                              rs->options.journal.holding_rate,
                               rs->fs->free_bytes(rs->fs->arg, w->dir->path), w->bytes);
         w->paced_ms = now_ms;
-        w->paced_entries = entries;
-        w->paced_syncs = syncs;
+        w->paced_writes = writes;
         atomic_store(&w->counts.of[JOURNAL_HOLDING], w->holds);
         if (held && !w->holds)
             replicas_each_in(w->dir, write_held, nullptr);
     }
-    return w->holds || w->gathers ? w->paced_ms + RING_PACE_MS - now_ms : IDLE_MS;
+    return w->holds ? w->paced_ms + RING_PACE_MS - now_ms : IDLE_MS;
+}
+
+/* Returns for how long there is nothing to decide. */
+static int64_t thrift_keep(struct writer *w)
+{
+    return w->costs.thrifty ? costs_look(&w->costs, moment_now(w)) / 1000 + 1 : IDLE_MS;
 }
 
 /* --- The thread --- */
@@ -256,7 +302,8 @@ static int64_t pace_keep(struct writer *w)
 static int64_t upkeep(struct writer *w)
 {
     int64_t pace_ms = pace_keep(w), drains_ms = drains_keep(w), erase_ms = erasing_keep(w);
-    return MIN(MIN(pace_ms, drains_ms), erase_ms);
+    int64_t thrift_ms = thrift_keep(w);
+    return MIN(MIN(pace_ms, drains_ms), MIN(erase_ms, thrift_ms));
 }
 
 /* After a failure, the next demand tries again. */
@@ -300,18 +347,12 @@ static void writer_run(void *arg)
             list_splice(&waiting, &w->queue);
             mutex_unlock(&w->lock);
         }
-        int64_t began_us = clock_monotonic_us();
-        bool any = !list_is_empty(&waiting);
         while ((link = list_pop_front(&waiting)) != nullptr) {
             if (!list_is_empty(&waiting))
                 replica_prefetch(CONTAINER_OF(waiting.next, struct replica_entry, flush_link));
             add(w, CONTAINER_OF(link, struct replica_entry, flush_link));
         }
-        if (w->journal != nullptr)
-            commit(w);
-        int64_t now_us = clock_monotonic_us();
-        if (any && w->gathers)
-            (void)rest_until(&w->pausing, now_us + costs_pause_us(now_us - began_us));
+        commit(w);
         if (!stopping)
             (void)rest_for(&w->rest, w->journal != nullptr ? upkeep(w) : IDLE_MS);
     }
@@ -405,19 +446,13 @@ bool writer_had_journal(struct writer *w)
 
 int writer_sync_segments(struct writer *w, struct log *log, struct log_flush *flush)
 {
-    mutex_lock(&w->lock);
-    int64_t began_us = clock_monotonic_us();
-    costs_sync_began(&w->costs, began_us);
-    mutex_unlock(&w->lock);
     int err = log_flush_sync(log, flush);
-    bool plain =
-        err == 0 && flush->segments_count == 1 && !flush->first && !flush->epochs && !flush->start;
-    int64_t now_us = clock_monotonic_us(),
-            quickest_us = meter_quickest_us(&w->dir->disk.meter, now_us);
-    mutex_lock(&w->lock);
-    costs_sync_ended(&w->costs, began_us, now_us, plain ? flush->end_position - flush->position : 0,
-                     quickest_us);
-    mutex_unlock(&w->lock);
+    w->costs.quickest_us = meter_quickest_us(&w->dir->disk.meter, clock_monotonic_us());
+    if (flush->segments_count > 0) {
+        struct segment *last = flush->segments[flush->segments_count - 1];
+        w->counts.segment_bytes +=
+            flush->end_position - flush->position + atomic_exchange(&last->piled_bytes, 0);
+    }
     return err;
 }
 
@@ -442,10 +477,11 @@ struct writer *writer_new(struct log_dir *dir)
 {
     struct writer *w = mem_zalloc(sizeof(*w));
     w->dir = dir;
+    if (dir->owner->options.journal.held_bytes > 0)
+        held_limit(dir->owner->options.journal.held_bytes);
     mutex_init(&w->lock);
     list_init(&w->queue);
     rest_init(&w->rest);
-    rest_init(&w->pausing);
     return w;
 }
 
@@ -479,7 +515,6 @@ void writer_free(struct writer *w)
     journal_free(w->journal);
     vec_deinit(&w->taken);
     rest_deinit(&w->rest);
-    rest_deinit(&w->pausing);
     mutex_deinit(&w->lock);
     free(w);
 }

@@ -42,7 +42,7 @@ enum writer_moment {
 /* Prepares such a flush for the journal when it has begun, on the writer's thread. The replica's
  * lock is held. */
 void writer_offer(struct writer *w, struct log *log, struct log_flush *flush);
-/* log_flush_sync() for a flush thread. It also measures what that costs (costs.h). */
+/* log_flush_sync() for a flush thread. It also counts the bytes (costs.h). */
 [[nodiscard]] int writer_sync_segments(struct writer *w, struct log *log, struct log_flush *flush);
 /* Asks for a drain, because the journal keeps the files of deleted segments open. Any thread. */
 void writer_hurry(struct writer *w);

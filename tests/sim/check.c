@@ -32,7 +32,7 @@ static bool read_bytes(struct sim *s, const struct replica *r, int64_t offset, i
 {
     struct fs *fs = &s->nodes[r->node].fs;
     struct log_read_limits limits = {
-        .end_offset = end, .bytes_max = 1 << 20, .at_least_one = true, .memory_max = 1 << 20};
+        .end_offset = end, .bytes_max = 1 << 20, .at_least_one = true, .from_memory = true};
     struct log_read read;
     bytes->size = 0;
     if (log_read(partition_log(r->partition), offset, &limits, &read) != ERR_NONE ||

@@ -61,7 +61,7 @@ struct message *fetch_answer(struct sim *s, struct replica *r, const struct mess
     answer->incarnation = m->from_incarnation;
     struct log_read_limits limits = {.bytes_max = s->healing ? FETCH_BYTES_HEALING : FETCH_BYTES,
                                      .at_least_one = true,
-                                     .memory_max = FETCH_BYTES,
+                                     .from_memory = true,
                                      .tells_end = stream != nullptr};
     int64_t offset = stream != nullptr ? stream->offset : m->fetch.fetch_offset;
     int32_t epoch = stream != nullptr ? stream->epoch : m->fetch.last_fetched_epoch;

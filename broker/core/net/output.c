@@ -110,6 +110,10 @@ static void add_late(struct output *o, const struct file_range *file)
 
 static bool read_part(const struct file_range *file, int32_t from, int32_t size, void *out)
 {
+    if (file->bytes != nullptr) {
+        memcpy(out, file->bytes + from, (size_t)size);
+        return true;
+    }
     return fs_real.read(fs_real.arg, (struct fs_file){.fd = file->fd}, out, (size_t)size,
                         file->position + from) == size;
 }
@@ -135,22 +139,40 @@ static bool is_copied(const struct output *o, const struct file_range *file)
             o->copied_bytes + (size_t)file->size <= COPIED_BYTES_MAX);
 }
 
+static void lent_release(const void *bytes, size_t size, void *arg)
+{
+    (void)bytes, (void)size;
+    struct file_range *lent = arg;
+    lent->release(lent->owner);
+    free(lent);
+}
+
+/* Those who lend memory have a budget of their own for it. */
+static bool add_lent(struct evbuffer *to, const struct file_range *file)
+{
+    struct file_range *lent = memcpy(mem_alloc(sizeof(*lent)), file, sizeof(*lent));
+    if (evbuffer_add_reference(to, lent->bytes, (size_t)lent->size, lent_release, lent) == 0)
+        return true;
+    free(lent);
+    return false;
+}
+
 /* Takes over the file, unless it returns false. */
 static bool add_file(struct output *o, const struct file_range *file)
 {
     struct late *last = last_late(o);
-    if (file->bytes != nullptr && !add_bytes(o, file->bytes, (size_t)file->size))
-        return false;
+    struct evbuffer *to = last != nullptr ? last->behind : o->ready;
     /* If the file cannot be read, the same error shows when its turn comes. */
-    bool copied = file->bytes == nullptr && is_copied(o, file) &&
-                  copy(last != nullptr ? last->behind : o->ready, file, 0, file->size);
-    o->late_bytes += copied && last != nullptr ? (size_t)file->size : 0;
-    if (file->bytes != nullptr || copied) {
+    if (is_copied(o, file) && copy(to, file, 0, file->size)) {
         o->copied_bytes += (size_t)file->size;
         file->release(file->owner);
+    } else if (file->bytes == nullptr) {
+        add_late(o, file);
         return true;
+    } else if (!add_lent(to, file)) {
+        return false;
     }
-    add_late(o, file);
+    o->late_bytes += last != nullptr ? (size_t)file->size : 0;
     return true;
 }
 

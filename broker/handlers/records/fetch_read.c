@@ -15,7 +15,6 @@ constexpr int STORAGE_ERROR_VERSION = 6; /* older clients do not look for anothe
 constexpr int64_t ABORTED_SIZE = 16;     /* size of an aborted transaction in the answer */
 constexpr int COLD_READS_MAX = 64; /* of a round; more would fill the disk's queue, and then wait */
 constexpr int LOADS_MAX = 16;      /* then pages leave as they come, and the round waits for them */
-constexpr int MEMORY_BYTES_MAX = 256 << 10; /* of a round; they are copied into the answer */
 
 const struct image_topic *fetch_topic_of(const struct request *req, const struct fetch_want *w)
 {
@@ -85,7 +84,6 @@ static void read_fill(struct request *req, const struct partition_read *read,
     /* A read ends with its segment or its piece of the store, so waiting would add nothing. */
     round->failed = round->failed || read->log.is_behind || read->log.tiered_end > 0;
     round->bytes += file->size;
-    round->memory_bytes += file->bytes != nullptr ? file->size : 0;
     round->bytes_left -= (int32_t)MIN(round->bytes_left, file->size + aborted);
 }
 
@@ -144,7 +142,7 @@ static struct replica_read read_wanted(const struct request *req, const struct f
         .upto = read_upto(req, st),
         .bytes_max = MIN(w->bytes_max, round->bytes_left),
         .at_least_one = round->bytes == 0,
-        .memory_max = MEMORY_BYTES_MAX - round->memory_bytes,
+        .from_memory = true,
         .near = st->near.ids,
         .near_count = st->near.count,
         .aborted = in->isolation_level == 1 ? aborted_add : nullptr,

@@ -42,7 +42,7 @@ struct fetch_round {
     int64_t bytes;
     /* The rest of each limit that the next batch would exceed. It counts for min_bytes. */
     int64_t unfilled_bytes;
-    int32_t bytes_left, memory_bytes;
+    int32_t bytes_left;
     struct cold_reads *cold; /* NULL: there is nothing to load */
     int cold_count;          /* partitions that were put off for the disk */
     bool awaits_store;

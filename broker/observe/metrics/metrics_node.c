@@ -218,7 +218,7 @@ static void journals_print(const struct services *from, struct exposition *e)
         [JOURNAL_FAILED] = {"millrace_journal_failed", "gauge",
                             "1 if a failed sync has ended the journal until the next start."},
         [JOURNAL_HOLDING] = {"millrace_journal_holding", "gauge",
-                             "1 while small appends wait in memory for one larger write."},
+                             "1 while appends wait in memory for one larger write."},
     };
     for (int kind = 0; kind < JOURNAL_COUNTS; kind++) {
         const struct metric_family *f = &FAMILIES[kind];

@@ -259,20 +259,40 @@ int segment_check_offsets(struct segment *seg, int64_t position, const struct ba
     return (found > 0 && err == 0) || batch_next_offset(h) > bounds->end_offset_max ? -EBADMSG : 0;
 }
 
+static int write_through(struct segment *seg, const uint8_t *bytes, size_t size)
+{
+    int err = held_end(seg);
+    if (err == 0)
+        err = fs_write_at(seg->fs, seg->log.file, bytes, size, seg->size);
+    file_cache_wrote(seg->files, &seg->log);
+    return err;
+}
+
+/* Takes off what a write that failed has left behind the last batch. While batches are held, the
+ * file may end before that. */
+static int excess_cut(struct segment *seg)
+{
+    int64_t size = seg->fs->size(seg->fs->arg, seg->log.file);
+    if (size >= 0 && size <= seg->size)
+        return 0;
+    int err = seg->fs->truncate(seg->fs->arg, seg->log.file, seg->size);
+    file_cache_wrote(seg->files, &seg->log);
+    return err;
+}
+
 int segment_write(struct segment *seg, const uint8_t *bytes, size_t size, int *cut_error)
 {
     *cut_error = 0;
-    if (seg->holds && held_append(seg, bytes, size))
-        return 0;
-    int err = acquire_for_change(seg);
+    int err = segment_keep_open(seg);
     if (err != 0)
         return err;
-    err = fs_write_at(seg->fs, seg->log.file, bytes, size, seg->size);
-    if (err != 0)
-        *cut_error = seg->fs->truncate(seg->fs->arg, seg->log.file, seg->size);
-    file_cache_wrote(seg->files, &seg->log);
+    err = seg->holds ? held_append(seg, bytes, size) : 0;
+    if (err == 0)
+        err = write_through(seg, bytes, size);
+    if (err < 0)
+        *cut_error = excess_cut(seg);
     segment_release(seg);
-    return err;
+    return MIN(err, 0);
 }
 
 int segment_reserve(struct segment *seg, int64_t size)

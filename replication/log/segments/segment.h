@@ -43,10 +43,10 @@ struct segment {
     bool unchecked;      /* recovery used headers whose checksum is unknown or wrong */
     bool journaled;      /* some of its batches may be durable only in the journal */
     atomic_uint owed;    /* files that wait for the drain (owed.h); any thread */
-    bool holds;          /* small appends may wait in memory (held.h) */
+    bool holds;          /* appends may wait in memory (held.h) */
     int64_t drain;       /* the journal's drain that will sync it; only for the journal's thread */
-    int64_t piled_bytes; /* journaled since it was last written behind; only for that thread */
-    bool summarized;     /* it has a summary (summary.h), with these checksums; 0: unknown */
+    _Atomic int64_t piled_bytes; /* journaled since the disk was last given the file's bytes */
+    bool summarized; /* it has a summary (summary.h), with these checksums; 0: unknown */
     uint32_t epochs_crc, snapshot_crc;
     /* It is not the last segment any more, so flushes sync its indexes as well. */
     atomic_bool sealed;

@@ -54,7 +54,7 @@ static enum error_code read_locked(struct replica *r, const struct replica_read 
     int32_t bytes_max = *better >= 0 ? -1 : in->bytes_max;
     struct log_read_limits limits = {.bytes_max = bytes_max,
                                      .at_least_one = in->at_least_one,
-                                     .memory_max = in->memory_max,
+                                     .from_memory = in->from_memory,
                                      .tells_end = in->tells_end};
     if (in->reading_since_ms > 0 && bytes_max >= 0)
         limits.new_since_ms = MAX(in->reading_since_ms, clock_wall_ms() - PAGES_TRUSTED_MS);

@@ -18,9 +18,9 @@ struct replica_read {
     int64_t offset;
     int32_t last_fetched_epoch; /* -1: not given */
     enum partition_read_upto upto;
-    int32_t bytes_max;  /* below 0: no records, only offsets */
-    bool at_least_one;  /* the first batch is returned even if it is larger than bytes_max */
-    int32_t memory_max; /* both as in struct log_read_limits */
+    int32_t bytes_max; /* below 0: no records, only offsets */
+    bool at_least_one; /* the first batch is returned even if it is larger than bytes_max */
+    bool from_memory;  /* both as in struct log_read_limits */
     bool tells_end;
     /* Since when the reader has been reading, by the wall clock. 0: all that it gets is checked
      * (read_check.h). */

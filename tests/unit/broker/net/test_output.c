@@ -148,6 +148,26 @@ TEST(bytes_behind_a_piece_of_a_file_take_no_more_room_than_they_need)
     client_close(&c);
 }
 
+TEST(pieces_in_memory_arrive_between_those_of_files_and_large_ones_are_not_copied)
+{
+    static struct client c;
+    static const int32_t sizes[] = {2000000, 100, 100000, 2000000, 100, 100000};
+    client_open(&c);
+    const uint8_t *memory = mmap(nullptr, SEGMENT_BYTES, PROT_READ, MAP_SHARED, c.segment, 0);
+    for (int i = 0; i < (int)ARRAY_COUNT(sizes); i++) {
+        add_piece(&c, i, (int64_t)i << 22, sizes[i]);
+        if (sizes[i] != 100000)
+            c.ranges[i].bytes = memory + c.ranges[i].position;
+    }
+    assert_true(output_add(&c.output, &c.writer));
+    assert_true(largest_bytes < MIB);
+    assert_int_equal(c.pieces_open, 4);
+    assert_all_arrives(&c);
+    assert_int_equal(c.pieces_open, 0);
+    munmap((void *)memory, SEGMENT_BYTES);
+    client_close(&c);
+}
+
 TEST(a_reader_that_stands_still_costs_little_however_many_partitions_it_reads)
 {
     static struct client c;

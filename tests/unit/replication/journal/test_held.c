@@ -1,10 +1,18 @@
-/* Small appends that wait in memory, with real threads, a killed process and power cuts. */
+/* Appends that wait in memory, with real threads, a killed process and power cuts. */
 #include "replication/copy/live_dir.h"
 #include "replication/journal/ring.h"
 #include "replication/log/log_internal.h"
 #include "replication/replicas/read_check.h"
 #include "replication/replicas/reads/reads.h"
 #include "tests/unit/replication/journal/journal_fixture.h"
+
+static int64_t size_of(struct replica *r)
+{
+    mutex_lock(&r->lock);
+    int64_t size = partition_log(r->partition)->segments.items[0]->size;
+    mutex_unlock(&r->lock);
+    return size;
+}
 
 /* How many bytes of the first partition its first file lacks. */
 static int64_t unwritten(struct replica *r)
@@ -17,15 +25,18 @@ static int64_t unwritten(struct replica *r)
     return size - st.st_size;
 }
 
-/* Appends three records that stay in memory. Returns their end offset. */
+/* Appends three records that stay in memory, and no others. Returns their end offset. */
 static int64_t three_held(struct replicas *rs, struct replica *r)
 {
-    int64_t end = journaled(rs, r);
-    for (int i = 0; i < 3; i++) {
-        hold_next(r);
-        end = acked(rs, r);
-    }
-    assert_true(unwritten(r) > 0);
+    int64_t end, before;
+    do {
+        end = journaled(rs, r);
+        before = size_of(r);
+        for (int i = 0; i < 3; i++) {
+            hold_next(r);
+            end = acked(rs, r);
+        }
+    } while (unwritten(r) != size_of(r) - before); /* they have crossed a stride */
     return end;
 }
 
@@ -37,6 +48,31 @@ JOURNAL_TEST(a_busy_folder_holds_appends_and_a_quiet_one_writes_them)
     AWAIT((acked(rs, r), unwritten(r) > 0));
     AWAIT(unwritten(r) == 0);
     replicas_close(rs);
+}
+
+static int write_nothing(void *, struct fs_file, const struct iovec *, int, int64_t)
+{
+    return 0;
+}
+
+JOURNAL_TEST(all_pieces_together_stay_within_their_budget)
+{
+    static uint8_t bytes[1 << 20];
+    VEC(struct segment *) all = {0};
+    struct fs fs = fs_real;
+    fs.write = write_nothing;
+    for (int taken = 1; taken == 1;) {
+        struct segment *seg = segment_new(&fs, test_folder, (int64_t)all.count);
+        vec_push(&all, seg);
+        assert_int_equal(segment_create(seg), 0);
+        taken = held_append(seg, bytes, sizeof(bytes));
+    }
+    assert_in_range(all.count * sizeof(bytes), HELD_BYTES_MAX / 2, HELD_BYTES_MAX);
+    FOR_EACH (seg, all.items, all.count) {
+        assert_int_equal(segment_remove(*seg), 0);
+        segment_unref(*seg);
+    }
+    vec_deinit(&all);
 }
 
 TEST(only_a_busy_folder_with_much_room_holds_appends)
@@ -61,6 +97,83 @@ JOURNAL_TEST(they_outlive_the_process_and_the_power)
         assert_whole(rs, 0, end);
         replicas_close(rs);
     }
+}
+
+static atomic_bool no_room;
+static atomic_int full_file = -1; /* its writes lack room for their last byte */
+
+static int write_if_room(void *arg, struct fs_file file, const struct iovec *parts, int count,
+                         int64_t position)
+{
+    if (file.fd != full_file)
+        return no_room ? -ENOSPC : fail_write(arg, file, parts, count, position);
+    struct iovec fewer[2] = {parts[0], parts[count - 1]};
+    fewer[count - 1].iov_len--;
+    assert_int_equal(fail_write(arg, file, fewer, count, position), 0);
+    return -ENOSPC;
+}
+
+/* Appends until the file ends within the last batch. Returns the end offset. */
+static int64_t held_in_part(struct replicas *rs, struct replica *r)
+{
+    int64_t end = journaled(rs, r), before;
+    do {
+        before = size_of(r);
+        hold_next(r);
+        end = acked(rs, r);
+    } while (unwritten(r) == 0 || unwritten(r) >= size_of(r) - before);
+    return end;
+}
+
+JOURNAL_TEST(writes_end_at_multiples_of_a_stride)
+{
+    struct replicas *rs = start();
+    struct replica *r = leader(rs, 0);
+    journaled(rs, r);
+    for (int64_t first = size_of(r), written = first; written < 8192;) {
+        hold_next(r);
+        acked(rs, r);
+        written = size_of(r) - unwritten(r);
+        assert_true(written == first || written % 2048 == 0);
+    }
+    replicas_close(rs);
+}
+
+JOURNAL_TEST(a_batch_of_which_the_file_has_a_part_outlives_the_process_and_the_power)
+{
+    for (int power = 0; power < 2; power++) {
+        struct replicas *rs = start();
+        int64_t end = held_in_part(rs, leader(rs, 0));
+        (power ? lose_power : die)(rs);
+        rs = start();
+        assert_whole(rs, 0, end);
+        replicas_close(rs);
+    }
+}
+
+JOURNAL_TEST(an_append_whose_write_finds_no_room_is_refused_and_leaves_the_others)
+{
+    struct partition_append_result out;
+    enum error_code err;
+    disk.fs.write = write_if_room;
+    struct replicas *rs = start();
+    struct replica *r = leader(rs, 0);
+    int64_t end = three_held(rs, r);
+    mutex_lock(&r->lock);
+    full_file = log_active(partition_log(r->partition))->log.file.fd;
+    mutex_unlock(&r->lock);
+    for (hold_next(r); (err = produce_as(rs, r, -1, &out)) == ERR_NONE; hold_next(r)) {
+        end = out.end_offset;
+        AWAIT(watermark_of(r) == end);
+    }
+    assert_int_equal(err, ERR_KAFKA_STORAGE_ERROR);
+    assert_true(replica_view(r).online);
+    full_file = -1;
+    lose_power(rs);
+    rs = start();
+    assert_whole(rs, 0, end);
+    assert_int_equal(end_of(leader(rs, 0)), end);
+    replicas_close(rs);
 }
 
 JOURNAL_TEST(a_drain_writes_them_before_their_entries_go)
@@ -114,14 +227,6 @@ JOURNAL_TEST(a_drain_that_finds_no_room_for_them_tries_again)
     }
 }
 
-static atomic_bool no_room;
-
-static int write_if_room(void *arg, struct fs_file file, const struct iovec *parts, int count,
-                         int64_t position)
-{
-    return no_room ? -ENOSPC : fail_write(arg, file, parts, count, position);
-}
-
 /* The disk gets the room of a deleted file only when that is closed. */
 JOURNAL_TEST(such_a_drain_keeps_no_file_of_a_removed_replica_open)
 {
@@ -144,14 +249,14 @@ JOURNAL_TEST(such_a_drain_keeps_no_file_of_a_removed_replica_open)
     replicas_close(rs);
 }
 
-static struct log_read read_from(struct replica *r, int64_t offset, int32_t memory_max)
+static struct log_read read_from(struct replica *r, int64_t offset, bool from_memory)
 {
     struct replica_read in = {.current_leader_epoch = -1,
                               .offset = offset,
                               .last_fetched_epoch = -1,
                               .upto = READ_TO_HIGH_WATERMARK,
                               .bytes_max = 1 << 20,
-                              .memory_max = memory_max};
+                              .from_memory = from_memory};
     struct partition_read out;
     int32_t better;
     assert_int_equal(replica_read(r, &in, &out, &better), ERR_NONE);
@@ -160,21 +265,21 @@ static struct log_read read_from(struct replica *r, int64_t offset, int32_t memo
 
 JOURNAL_TEST(a_reader_gets_the_same_bytes_from_memory_and_from_the_file)
 {
-    uint8_t bytes[HELD_PIECE_BYTES];
+    uint8_t bytes[FS_PAGE];
     struct replicas *rs = start();
     struct replica *r = leader(rs, 0);
     int64_t end = three_held(rs, r);
-    struct log_read memory = read_from(r, end - 2, HELD_PIECE_BYTES);
+    struct log_read memory = read_from(r, end - 2, true);
     assert_non_null(memory.range.bytes);
     assert_int_equal(log_read_end_offset(&memory), end);
     assert_true(unwritten(r) > 0);
-    struct file_range file = read_from(r, end - 2, memory.range.size - 1).range;
+    struct file_range file = read_from(r, end - 2, false).range;
     assert_null(file.bytes);
     assert_int_equal(
         fs_real.read(nullptr, (struct fs_file){file.fd}, bytes, sizeof(bytes), file.position),
         memory.range.size);
     file.release(file.owner);
-    file = read_from(r, 0, HELD_PIECE_BYTES).range; /* it begins before what is held */
+    file = read_from(r, 0, true).range; /* it begins before what is held */
     assert_null(file.bytes);
     file.release(file.owner);
     replicas_close(rs);
@@ -189,7 +294,7 @@ JOURNAL_TEST(a_full_disk_keeps_no_reader_from_them)
     int64_t end = three_held(rs, r), offset = 0;
     fail_once_at(0, -ENOSPC);
     for (int reads = 0; reads < 2; reads++) {
-        struct log_read read = read_from(r, offset, HELD_PIECE_BYTES);
+        struct log_read read = read_from(r, offset, true);
         offset = log_read_end_offset(&read);
         read.range.release(read.range.owner);
         assert_int_equal(offset, reads == 0 ? end - 3 : end);
@@ -226,8 +331,8 @@ JOURNAL_TEST(only_a_read_from_the_file_has_to_be_checked)
     struct replicas *rs = start();
     struct replica *r = leader(rs, 0);
     int64_t end = three_held(rs, r);
-    struct log_read memory = read_from(r, end - 2, HELD_PIECE_BYTES);
-    struct log_read file = read_from(r, end - 2, 0);
+    struct log_read memory = read_from(r, end - 2, true);
+    struct log_read file = read_from(r, end - 2, false);
     assert_int_equal(memory.unchecked_size, 0);
     assert_int_equal(file.unchecked_size, memory.range.size);
     assert_int_equal(read_check(r, &file), ERR_NONE);
@@ -324,6 +429,15 @@ JOURNAL_TEST(a_backup_gets_them_from_the_journal)
     assert_int_equal(copy_end(with_journal()), end);
     lose_power(nullptr);
     assert_int_equal(copy_end(with_journal()), end);
+}
+
+JOURNAL_TEST(a_backup_completes_a_batch_of_which_the_file_has_a_part)
+{
+    struct replicas *rs = start();
+    int64_t end = held_in_part(rs, leader(rs, 0));
+    assert_int_equal(copy_end(live_dir_new(folders[0])), end - 1);
+    assert_int_equal(copy_end(with_journal()), end);
+    replicas_close(rs);
 }
 
 JOURNAL_TEST(a_backup_goes_on_behind_a_hole)

@@ -1,4 +1,5 @@
 /* The journal of a log folder, with real threads and power cuts. */
+#include "replication/journal/costs.h"
 #include "replication/journal/replay.h"
 #include "replication/log/log_journal.h"
 #include "replication/log/recovery/log_aside.h"
@@ -131,10 +132,11 @@ static int64_t append_bytes(struct replicas *rs, struct replica *r, int kilobyte
 
 JOURNAL_TEST(a_large_append_is_written_once)
 {
+    disk.options.journal.bytes = 16 * COSTS_BYTES_MAX;
     struct replicas *rs = start();
     journaled(rs, leader(rs, 0));
     int64_t bytes = writer_counts(rs, 0)->of[JOURNAL_WRITTEN_BYTES];
-    append_bytes(rs, leader(rs, 0), 100);
+    append_bytes(rs, leader(rs, 0), COSTS_BYTES_MAX / 1000 + 1);
     assert_int_equal(writer_counts(rs, 0)->of[JOURNAL_WRITTEN_BYTES], bytes);
     int64_t end = journaled(rs, leader(rs, 0));
     lose_power(rs);
@@ -360,12 +362,13 @@ JOURNAL_TEST(only_segments_with_many_new_bytes_are_written_behind)
     struct stat st;
     written_back = 0;
     disk.fs.write_back = note_write_back;
+    disk.options.journal.bytes = 4 * JOURNAL_BYTES; /* no drain begins */
     struct replicas *rs = start();
     for (int i = 0; i < 3; i++)
         journaled(rs, leader(rs, i));
     assert_int_equal(written_back, 0);
     for (int i = 0; i < 6; i++)
-        append_bytes(rs, leader(rs, 2), 25);
+        append_bytes(rs, leader(rs, 2), 100);
     AWAIT(written_back == 2);
     assert_int_equal(stat(in_first("t-2/00000000000000000000.log"), &st), 0);
     assert_true(behind[0] == st.st_ino && behind[1] == st.st_ino);
