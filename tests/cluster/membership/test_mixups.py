@@ -270,10 +270,11 @@ def test_broker_of_a_copy_stays_out_of_the_original_while_its_voters_are_down(ma
                       for _ in range(2))
     original.create_on("t", [1, 2, 3], [2, 3, 1], [3, 1, 2])
     for node in original.ids():
-        original.pause(node)
-    for node in original.ids():  # as snapshots of running machines have them
         copy.kill(node)
         shutil.rmtree(copy.data(node))
+    for node in original.ids():
+        original.pause(node)
+    for node in original.ids():  # as snapshots of running machines have them
         shutil.copytree(original.data(node), copy.data(node))
     for node in original.ids():
         original.resume(node)
@@ -281,7 +282,8 @@ def test_broker_of_a_copy_stays_out_of_the_original_while_its_voters_are_down(ma
         original.stop(4)
     original.await_isr("t", 3)
     for partition in range(3):
-        original.write("t", [b"only the original's"], partition)
+        until(lambda at=partition: original.write("t", [b"only the original's"], at) is None,
+              what="a leader with a lease", passing=AssertionError)
     for node in 1, 2, 3:
         copy.start_only(node)
     until(lambda: all(copy.metadata(n, []).brokers.get(n) == copy.address(n)
