@@ -39,16 +39,15 @@ int folder_open(struct folder *f, const char *path)
     DIR *dir = opendir(path);
     if (dir == nullptr)
         return say(STATUS_USAGE, "cannot read %s: %s", path, strerror(errno));
-    bool journaled = false;
     for (const struct dirent *entry; (entry = readdir(dir)) != nullptr;) {
         if (strspn(entry->d_name, "0123456789") != NAME_DIGITS)
             continue;
         if (strcmp(entry->d_name + NAME_DIGITS, ".log") == 0)
             vec_push(&f->segments, strtoll(entry->d_name, nullptr, 10));
-        journaled |= strcmp(entry->d_name + NAME_DIGITS, ".journaled") == 0;
+        f->journaled |= strcmp(entry->d_name + NAME_DIGITS, ".journaled") == 0;
     }
     closedir(dir);
-    if (journaled)
+    if (f->journaled)
         (void)say(STATUS_DONE, "the node is running or did not stop cleanly, so the newest "
                                "records may be only in its journal");
     if (f->segments.count == 0)
@@ -65,6 +64,7 @@ void folder_close(struct folder *f)
 /* A part of a segment's file, in memory. */
 struct window {
     int fd;
+    bool goes_on; /* in the journal, perhaps in the middle of a batch */
     int64_t file_bytes, position;
     struct buffer bytes;
 };
@@ -108,6 +108,18 @@ static bool batch_at(struct window *w, int64_t position, struct batch_header *h,
     return batch_crc_matches(*out);
 }
 
+/* Whether the file ends within a batch that begins here. A batch with a damaged length seems to, but
+ * later ones are then found behind it. */
+static bool is_begun(const struct window *w, int64_t position)
+{
+    uint8_t bytes[BATCH_HEADER_SIZE];
+    struct batch_header h;
+    int64_t left = w->file_bytes - position;
+    return left < BATCH_HEADER_SIZE ||
+           (pread(w->fd, bytes, sizeof(bytes), position) == sizeof(bytes) &&
+            batch_header_decode(slice_of(bytes, sizeof(bytes)), &h) == 0 && batch_size(&h) > left);
+}
+
 static int batches_read(struct window *w, const char *path, const struct folder_visitor *v)
 {
     int64_t position = 0, good_end = 0;
@@ -127,14 +139,14 @@ static int batches_read(struct window *w, const char *path, const struct folder_
         good_end = position += batch_size(&h);
         zeros = true;
     }
-    if (!zeros)
+    if (!zeros && !(w->goes_on && is_begun(w, good_end)))
         v->damage(v->arg, path, good_end, position);
     return status;
 }
 
-int folder_read_file(const char *path, const struct folder_visitor *v)
+static int file_read(const char *path, bool goes_on, const struct folder_visitor *v)
 {
-    struct window w = {.fd = open(path, O_RDONLY | O_CLOEXEC)};
+    struct window w = {.fd = open(path, O_RDONLY | O_CLOEXEC), .goes_on = goes_on};
     struct stat found;
     int status;
     if (w.fd >= 0 && fstat(w.fd, &found) == 0) {
@@ -149,13 +161,18 @@ int folder_read_file(const char *path, const struct folder_visitor *v)
     return status;
 }
 
+int folder_read_file(const char *path, const struct folder_visitor *v)
+{
+    return file_read(path, false, v);
+}
+
 int folder_read(const struct folder *f, const struct folder_visitor *v)
 {
     int status = STATUS_DONE;
     for (size_t i = 0; status == STATUS_DONE && i < f->segments.count; i++) {
         char path[PATH_MAX];
         snprintf(path, sizeof(path), "%s/%020" PRId64 ".log", f->path, f->segments.items[i]);
-        status = folder_read_file(path, v);
+        status = file_read(path, f->journaled && i + 1 == f->segments.count, v);
     }
     return status;
 }

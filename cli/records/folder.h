@@ -8,6 +8,7 @@ struct folder {
     const char *path;
     VEC(int64_t) segments; /* base offsets, sorted */
     int64_t start_offset;  /* records below it were deleted */
+    bool journaled;        /* the node's journal may have newer records */
 };
 
 struct folder_visitor {

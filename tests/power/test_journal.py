@@ -82,6 +82,9 @@ def test_a_backup_has_the_records_that_only_the_journal_has(tmp_path):
             until(lambda: holds(cluster), 60, "appends that wait in memory")
             cluster.kill(1)
             back_up("killed")
+            for partition in range(PARTITIONS):  # most end within a batch, which is no damage
+                subprocess.run([BINARY, "dump", cluster.data(1) / f"wide-{partition}"], check=True,
+                               stdout=subprocess.DEVNULL)
             cluster.up_again()
             entries = counted(cluster, "entries")  # the backup's syncs may have stored the others
             until(lambda: counted(cluster, "entries") > entries + 5 * PARTITIONS, 60, "entries")
