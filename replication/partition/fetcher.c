@@ -34,6 +34,7 @@ struct followed {
     bool unready;
     bool in_session; /* it is in the leader's session; without one, in the last request */
     bool streams;    /* as it asked last */
+    bool doubted;    /* see fetcher_doubt() */
     bool ahead;      /* its stream has brought records */
     /* Number of the request with which it began; NOT_ASKED: it has to begin again. */
     int64_t asked_in;
@@ -140,6 +141,16 @@ void fetcher_leave(struct fetcher *f, const struct fetcher_key *key)
         session_over(f); /* the leader may drop a session that is not used */
 }
 
+void fetcher_doubt(struct fetcher *f, const struct fetcher_key *key, bool doubted)
+{
+    followed_find(f, key)->doubted = doubted;
+}
+
+bool fetcher_doubts(const struct fetcher *f, const struct fetcher_key *key)
+{
+    return followed_find(f, key)->doubted;
+}
+
 bool fetcher_follows(const struct fetcher *f, const struct fetcher_key *key)
 {
     return followed_find(f, key) != nullptr;
@@ -197,7 +208,7 @@ static void ask(struct building *b, struct followed *p, const struct fetcher_pos
 static void begin(struct building *b, struct followed *p, const struct fetcher_position *at)
 {
     p->in_session = true;
-    p->streams = b->out->streams && !at->throttled;
+    p->streams = b->out->streams && !at->throttled && !p->doubted;
     p->ahead = false;
     p->asked_in = b->out->number;
     p->next_offset = at->fetch_offset;

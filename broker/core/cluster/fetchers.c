@@ -159,11 +159,19 @@ static void partition_shunt(struct lane *from, struct lane *to, const struct fet
     event_active(to->timer, EV_TIMEOUT, 0);
 }
 
-/* The leader has committed records without this node, so it does not wait for it. */
-static bool is_backlog(const struct fetch_partition_result *r)
+/* A partition is behind if the leader has committed records without this node. */
+static void backlog_look(struct lane *p, const struct fetcher_key *key, struct replica *replica,
+                         const struct fetched *answer) ON(NET)
 {
-    return r->records.bytes.size >= BACKLOG_BYTES && r->stream.from_offset >= 0 &&
-           r->stream.next_offset < r->high_watermark;
+    struct fetcher_position at;
+    bool is_large = answer->records.size >= BACKLOG_BYTES;
+    if ((!is_large && !fetcher_doubts(p->fetcher, key)) ||
+        !replica_fetch_position(replica, p->node_id, &at))
+        return;
+    if (at.end_offset >= answer->high_watermark)
+        fetcher_doubt(p->fetcher, key, false);
+    else if (is_large)
+        partition_shunt(p, p->siding, key);
 }
 
 /* Takes over the reference. */
@@ -180,8 +188,8 @@ static void partition_take(struct lane *p, const struct fetcher_key *key, struct
         result.err =
             replica_fetched(p->fetchers->parts.replicas, replica, &answer, &result.flushing);
         fetcher_appended(p->fetcher, key, &answer, result, clock_monotonic_ms());
-        if (result.err == ERR_NONE && p->siding != nullptr && is_backlog(r))
-            partition_shunt(p, p->siding, key);
+        if (result.err == ERR_NONE && p->siding != nullptr)
+            backlog_look(p, key, replica, &answer);
     } else if (fetcher_may_cut(p->fetcher, key)) {
         truncation_start(p, key, replica, &answer, purges);
         return;
@@ -405,7 +413,10 @@ static void note_take(struct lane *p, const struct note *note) ON(NET)
         partition_shunt(on, p, &note->key);
         outcome_note(on, 0, ERR_NONE);
     } else {
+        bool is_new = !fetcher_follows(on->fetcher, &note->key);
         fetcher_follow(on->fetcher, &note->key);
+        if (is_new || note->kind == FOLLOW_IN_SYNC) /* or it may have a backlog */
+            fetcher_doubt(on->fetcher, &note->key, note->kind == FOLLOW);
     }
     event_active(on->timer, EV_TIMEOUT, 0);
 }

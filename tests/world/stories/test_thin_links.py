@@ -61,6 +61,7 @@ def test_a_backlog_fills_the_link_but_holds_up_no_other_partition(cluster, bytes
     while not is_in_sync(cluster, "bulk"):
         assert time.monotonic() < end
         assert small_write_s(cluster) <= WAIT_S_MAX
+        time.sleep(0.1)  # or these writes would take a tenth of the link
 
 
 def test_a_backlog_has_a_connection_of_its_own(cluster):
