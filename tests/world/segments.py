@@ -30,6 +30,8 @@ def _batches(file: str, position: int) -> Iterator[tuple[Spot, int]]:
             if not 0 < size < 1 << 24 or magic != 2:
                 return
             data = os.pread(opened.fileno(), LENGTH_END + size, position)
+            if len(data) < LENGTH_END + size:  # a part of a batch is no copy
+                return
             spot = Spot(file, position, offset, data[PRODUCER], len(data))
             yield spot, epoch << 32 | zlib.crc32(data)
             position += LENGTH_END + size
