@@ -6,6 +6,7 @@ import re
 import subprocess
 import threading
 import time
+from collections import defaultdict
 from collections.abc import Iterator
 from pathlib import Path
 from typing import NamedTuple
@@ -17,6 +18,7 @@ from targets import ROOT, build_dir, cpu_seconds
 RECORD_BYTES = 1024
 LINGER_S = 0.005  # as in wide/main.go
 BACKLOG_RECORDS = 500_000
+THREADS = ("net", "side", "journal", "flush", "quorum")  # the busy kinds of Millrace
 WARM_UP_S = 3  # new logs join the journal, and the producers' buffers fill
 
 Figures = dict[str, float]
@@ -59,12 +61,23 @@ def resident_mib(pids: list[int]) -> list[float]:
     return [kib / 1024 for kib in proc_numbers(pids, "status", "VmRSS")]
 
 
+def thread_seconds(pids: list[int]) -> dict[str, float]:
+    """The CPU time of each kind of thread, without the threads that have ended."""
+    seconds: dict[str, float] = defaultdict(float)
+    for task in (task for pid in pids for task in Path(f"/proc/{pid}/task").iterdir()):
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+            kind = (task / "comm").read_text().strip().rstrip("-0123456789")
+            seconds[kind] += int((task / "schedstat").read_text().split()[0]) / 1e9
+    return seconds
+
+
 class Meter:
     """Measures what the servers use from now on."""
 
     def __init__(self, pids: list[int]) -> None:
         self.pids = pids
         self.cpu_s, self.written = self.used()
+        self.thread_s = thread_seconds(pids)
 
     def used(self) -> tuple[float, int]:
         return cpu_seconds(self.pids), sum(proc_numbers(self.pids, "io", "write_bytes"))
@@ -73,7 +86,10 @@ class Meter:
         """`written` is the bytes that a server wrote to its disk for a byte of a record."""
         cpu_s, written = self.used()
         size = max(records, 1) * each
-        return {"MB/s": size / 1e6 / seconds, "a second": records / seconds,
+        now_s = thread_seconds(self.pids)
+        return {**{kind: (now_s[kind] - self.thread_s[kind]) / max(records, 1) * 1e6
+                   for kind in THREADS},
+                "MB/s": size / 1e6 / seconds, "a second": records / seconds,
                 "MiB": max(resident_mib(self.pids)),
                 "CPU": (cpu_s - self.cpu_s) / max(records, 1) * 1e6,
                 "written": (written - self.written) / size / len(self.pids)}

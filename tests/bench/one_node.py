@@ -22,7 +22,7 @@ from collections.abc import Iterator
 from functools import partial
 from pathlib import Path
 
-from loads import WARM_UP_S, Figures, number, table_print
+from loads import THREADS, WARM_UP_S, Figures, number, table_print
 from machine import Ballast, disk_rest
 from node_loads import LOADS, TOPIC, Batches, Commits, Franz, Load, Run
 from raw import api, groups
@@ -183,6 +183,9 @@ def tables_print(seen: Rounds) -> None:
     shown = {head: how for head, how in RATIOS.items() if any(ratio(n, *how) for n in names)}
     table_print(["load", *shown], [[name, *(ratio(name, *how) for how in shown.values())]
                                    for name in names])
+    table_print(["load", *(f"CPU of {kind}" for kind in THREADS)], [
+        [name, *(number(figures[kind]) for kind in THREADS)]
+        for (name, system), figures in middle.items() if system == "millrace"])
 
 
 def main() -> None:
