@@ -1,4 +1,5 @@
 """All nodes lose power under load. Every acknowledged record must survive."""
+import functools
 import os
 import random
 import struct
@@ -75,6 +76,13 @@ def test_a_power_cut_of_all_nodes_loses_nothing_acknowledged(powered):
     check_history(load.acks, read_all(cluster.bootstrap(), topic, PARTITIONS))
 
 
+def give_up(load):
+    """A record that is sent again behind lost ones would end the producer with a fatal error."""
+    load.stopping.set()
+    load.join()
+    load.producer.purge()
+
+
 def test_the_same_cut_shows_what_write_caching_can_lose(powered):
     """Proves that the test above can fail."""
     cluster, disks = powered
@@ -84,7 +92,7 @@ def test_the_same_cut_shows_what_write_caching_can_lose(powered):
                   delivery_timeout_ms=15000) as load:
             load.await_acks(time.monotonic(), 60)
             time.sleep(random.uniform(0.2, 0.6))
-            power_cycle(cluster, disks, load.stopping.set)
+            power_cycle(cluster, disks, functools.partial(give_up, load))
         for partition in range(PARTITIONS):
             cluster.await_leader(topic, partition)
         seen = {(r.key, r.number) for r in read_all(cluster.bootstrap(), topic, PARTITIONS)}
