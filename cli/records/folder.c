@@ -108,16 +108,16 @@ static bool batch_at(struct window *w, int64_t position, struct batch_header *h,
     return batch_crc_matches(*out);
 }
 
-/* Whether the file ends within a batch that begins here. A batch with a damaged length seems to, but
+/* Whether the file ends within a batch that begins here. One with a damaged length seems to, but
  * later ones are then found behind it. */
-static bool is_begun(const struct window *w, int64_t position)
+static bool is_begun(struct window *w, int64_t position)
 {
-    uint8_t bytes[BATCH_HEADER_SIZE];
     struct batch_header h;
     int64_t left = w->file_bytes - position;
-    return left < BATCH_HEADER_SIZE ||
-           (pread(w->fd, bytes, sizeof(bytes), position) == sizeof(bytes) &&
-            batch_header_decode(slice_of(bytes, sizeof(bytes)), &h) == 0 && batch_size(&h) > left);
+    if (left < BATCH_HEADER_SIZE)
+        return true;
+    window_fill(w, position, BATCH_HEADER_SIZE);
+    return batch_header_decode(buffer_slice(&w->bytes), &h) == 0 && batch_size(&h) > left;
 }
 
 static int batches_read(struct window *w, const char *path, const struct folder_visitor *v)

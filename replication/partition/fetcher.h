@@ -78,7 +78,7 @@ void fetcher_stream(struct fetcher *f);
 void fetcher_follow(struct fetcher *f, const struct fetcher_key *key);
 /* This partition no longer follows the leader. The next request takes it out of the session. */
 void fetcher_leave(struct fetcher *f, const struct fetcher_key *key);
-/* A followed partition in doubt begins no stream, so that nothing is on its way if it has to leave. */
+/* A followed partition in doubt begins no stream. So nothing is on its way if it has to leave. */
 void fetcher_doubt(struct fetcher *f, const struct fetcher_key *key, bool doubted);
 bool fetcher_doubts(const struct fetcher *f, const struct fetcher_key *key);
 bool fetcher_follows(const struct fetcher *f, const struct fetcher_key *key);

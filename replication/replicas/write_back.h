@@ -28,7 +28,7 @@ struct write_back {
 void write_back_fetched(struct replica_entry *e, int64_t leader_watermark);
 /* Whether a flush has to wait. It is queued again later. The replica may lack its partition. */
 bool write_back_defers(struct replica_entry *e);
-/* Whether much of the next flush is on its way to the disk, so that the journal would only repeat it. */
+/* Whether much of the next flush is written out, so that the journal would only repeat it. */
 bool write_back_has_written(const struct log *log);
 /* These two are for write.caching. The second returns whether it needs another tick. */
 void write_back_appended(struct replica_entry *e);
