@@ -44,7 +44,7 @@ static void raised(void *arg, enum error_code err, struct slice value)
                  "level=%d oldest_release=" LEVEL_FLOOR_RELEASE, LEVEL_FLOOR);
 }
 
-/* If this node's image was old, the command is refused or changes nothing. */
+/* If this node's image had old levels of brokers, the command is refused or changes nothing. */
 static void raise_submit(struct quorum *quorum)
 {
     char level[16];

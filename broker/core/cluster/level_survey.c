@@ -3,7 +3,6 @@
 
 #include <stdlib.h>
 
-#include "coord/controller/report.h"
 #include "proto/client/versions.h"
 
 constexpr int ANSWER_MS = 3000;
@@ -13,7 +12,7 @@ static void answered(void *arg, int32_t node_id, int err, const void *response)
 {
     struct level_survey *s = arg;
     int known = err == 0 ? versions_level(response) : 0;
-    if (known > 0 && known < s->level && node_only_votes(s->img, node_id))
+    if (known > 0 && known < s->level)
         reason_set(&s->reason,
                    "Node %d knows the levels only up to %d. Install the new version there, and "
                    "restart it.",

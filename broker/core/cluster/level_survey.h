@@ -1,5 +1,6 @@
 /* Asks the nodes that only vote whether they know a level. The metadata has the levels of brokers
- * only, and a node exits at a level that it does not know. */
+ * only, and a node exits at a level that it does not know. The image may be old, so every member of
+ * the quorum that it does not have as a broker is asked. */
 #pragma once
 
 #include "broker/core/cluster/peers.h"
