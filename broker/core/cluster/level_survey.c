@@ -35,6 +35,8 @@ void level_survey_begin(struct level_survey *s, struct quorum *quorum, struct pe
     struct quorum_member *members = mem_alloc(sizeof(*members) * QUORUM_MEMBERS_MAX);
     int count = quorum_members(quorum, members, QUORUM_MEMBERS_MAX);
     quorum_status(quorum, &s->status);
+    if (count == 0)
+        reason_set(&s->reason, "This node does not know the voters yet.");
     struct api_versions_request in;
     api_versions_request_init(&in);
     in.client_software_name = SLICE("millrace");
